@@ -42,6 +42,7 @@ libbase_a_SOURCES = \
 	base/os/log_ecs.c base/os/log_ecs.h \
 	base/os/log_fields.c base/os/log_fields.h \
 	base/os/mailbox.c base/os/mailbox.h \
+	base/os/mapped_page.c base/os/mapped_page.h \
 	base/os/mounts.c base/os/mounts.h \
 	base/os/saved_text.c base/os/saved_text.h \
 	base/os/thread.c base/os/thread.h \

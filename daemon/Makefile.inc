@@ -29,10 +29,9 @@ holdfastd_SOURCES = \
 	daemon/encryption.c daemon/encryption.h \
 	daemon/join.c daemon/join.h \
 	daemon/main.c \
-	daemon/old_data.c daemon/old_data.h \
 	daemon/options_help.c \
-	daemon/repair.c daemon/repair.h \
 	daemon/resources.c daemon/resources.h \
+	daemon/restart.c daemon/restart.h \
 	daemon/sentry/sender.c daemon/sentry/sender.h \
 	daemon/sentry/sentry.c daemon/sentry/sentry.h \
 	daemon/signals.c daemon/signals.h \
@@ -58,7 +57,7 @@ unit_tests += \
 EXTRA_PROGRAMS += tests/holdfastd_next
 CLEANFILES += tests/holdfastd_next
 tests_holdfastd_next_SOURCES = $(holdfastd_SOURCES)
-tests_holdfastd_next_CPPFLAGS = $(AM_CPPFLAGS) -DFEATURE_LEVEL=6
+tests_holdfastd_next_CPPFLAGS = $(AM_CPPFLAGS) -DFEATURE_LEVEL=7
 tests_holdfastd_next_LDADD = $(holdfastd_LDADD)
 
 tests_unit_daemon_test_config_file_SOURCES = tests/unit/daemon/test_config_file.c $(SETTINGS)
@@ -70,7 +69,7 @@ tests_unit_daemon_test_sentry_reports_SOURCES = tests/unit/daemon/test_sentry_re
 tests_unit_daemon_test_sentry_settings_SOURCES = tests/unit/daemon/test_sentry_settings.c $(SETTINGS)
 tests_unit_daemon_test_settings_page_SOURCES = tests/unit/daemon/test_settings_page.c $(SETTINGS)
 tests_unit_daemon_test_start_SOURCES = \
-	tests/unit/daemon/test_start.c daemon/encryption.c daemon/repair.c daemon/start.c \
+	tests/unit/daemon/test_start.c daemon/encryption.c daemon/start.c \
 	daemon/temporary.c $(SETTINGS)
 
 # --- the generated page of the manual ---------------------------------------------------------------

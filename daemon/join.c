@@ -23,7 +23,6 @@
 #include "base/os/log.h"
 #include "base/core/memory.h"
 #include "base/os/thread.h"
-#include "base/text/hex.h"
 #include "raft/model/identity.h"
 
 #define MAX_ANSWER_BYTES (64u << 10)
@@ -151,14 +150,7 @@ static char *make_body(const struct join_options *options)
     } else if (strcmp(options->role, "auto") != 0) {
         CHECK(json_object_set_new(body, "role", json_string(options->role)) == 0);
     }
-    if (options->damaged_id != 0) {
-        char id[HEX_NUMBER_BYTES];
-
-        hex_number(options->damaged_id, id);
-        CHECK(json_object_set_new(body, "damaged_id", json_string(id)) == 0);
-        CHECK(json_object_set_new(body, "damaged_part",
-                                  json_string(options->has_damaged_log ? "log" : "state")) == 0);
-    } else if (options->replaces_lost && (options->invitation == NULL || has_authority(options))) {
+    if (options->replaces_lost && (options->invitation == NULL || has_authority(options))) {
         CHECK(json_object_set_new(body, "replace_lost", json_true()) == 0);
     }
     if (prove_invitation(options, proof)) {

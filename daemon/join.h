@@ -26,8 +26,6 @@ struct join_options {
     const char *role;
     const char *invitation; /* base/net/invitation.h; NULL: none. */
     bool replaces_lost;     /* It takes the place of a lost member of its name. */
-    uint64_t damaged_id;    /* Not 0: it was this member, and repairs itself ... */
-    bool has_damaged_log;   /* ... after damage to its log, and not to its state. */
     bool is_temporary;
     struct authority_file *authority; /* The node's; NULL: none. */
     void *data;

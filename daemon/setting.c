@@ -50,8 +50,8 @@ static const struct setting settings[] = {
      "how long a member must be unreachable before a node with --replace-lost can replace it (the "
      "leader's value applies)"},
     {"repair", SETTING_WORD, FIELD(repair), "on", 0, 0, 0, "on|off",
-     "after finding damage on its disk, set the data aside and replace this member from the others "
-     "(off: exit with status 3)"},
+     "after finding damage on its disk, set the damaged part aside and fetch it again from the "
+     "other members (off: exit with status 3)"},
     {"role", SETTING_WORD, FIELD(role), "auto", 0, 0, 0, "ROLE",
      "with --join: \"auto\" becomes a voter if the cluster has fewer than --target-voters; "
      "\"standby\" is never promoted automatically"},

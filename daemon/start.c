@@ -8,8 +8,8 @@
 #include "api/server/server.h"
 #include "base/core/memory.h"
 #include "base/net/address.h"
+#include "base/os/clock.h"
 #include "daemon/encryption.h"
-#include "daemon/repair.h"
 #include "daemon/temporary.h"
 #include "raft/model/initial_cluster.h"
 #include "storage/archive/archiver/archive.h"
@@ -259,6 +259,27 @@ static enum status check_certificate(const struct options *options, struct error
 
 /* --- All of it --- */
 
+struct repair_options start_repair_options(const struct options *options)
+{
+    return (struct repair_options){.directory = options->data_directory,
+                                   .name = options->name,
+                                   .is_on = strcmp(options->repair, "on") == 0,
+                                   .is_temporary = options->temporary};
+}
+
+/* --check-config must accept a marked directory that the next start repairs. */
+static bool find_identity_before_repair(const struct options *options, struct identity *identity)
+{
+    const struct repair_options repair = start_repair_options(options);
+    struct identity_cluster *cluster = memory_new(sizeof *cluster); /* Large for a stack. */
+    struct error why_not;
+    const bool is_found = repair_is_next(&repair, NULL, clock_wall_ms(), &why_not) &&
+                          identity_read(repair.directory, identity, cluster, NULL) == STATUS_OK;
+
+    free(cluster);
+    return is_found;
+}
+
 static enum status read_directory(struct options *options, struct identity *identity,
                                   struct error *error)
 {
@@ -269,7 +290,7 @@ static enum status read_directory(struct options *options, struct identity *iden
     if (status != STATUS_OK || is_marked) {
         return status; /* What a temporary member has left behind does not count. */
     }
-    if (repair_find_identity(options, identity)) {
+    if (find_identity_before_repair(options, identity)) {
         return STATUS_OK;
     }
     status = identity_inspect(options->data_directory, options->name, identity, error);

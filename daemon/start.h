@@ -4,6 +4,7 @@
 #define HOLDFAST_DAEMON_START_H
 
 #include "daemon/options.h"
+#include "raft/repair/repair.h"
 
 /* Sets authority to where that file is or will be; and api_advertise and peer_advertise where the
  * node listens on all addresses, as others cannot reach it at 0.0.0.0. Adds to the warnings.
@@ -12,6 +13,9 @@
  * Of the data directory: STATUS_CORRUPT: it is damaged; STATUS_CLOSED: of a node that was removed;
  * STATUS_MISMATCH: of another node or cluster; STATUS_UNSUPPORTED: a later version wrote it. */
 MUST_USE enum status start_prepare(struct options *options, struct error *error);
+
+/* The settings that a repair depends on; they borrow from @options. */
+struct repair_options start_repair_options(const struct options *options);
 
 /* Can other machines reach the API? May wait for a name server. */
 bool start_exposes_api(const struct options *options);

@@ -12,11 +12,6 @@
 #define FILE_MARK     "/" IDENTITY_TEMPORARY
 #define FILE_CONTINUE "/continue"
 
-/* What a node writes; see raft/model/identity.h. */
-static const char *const entries[] = {
-    "/identity", "/damaged", "/removed", "/addresses", "/raft",  "/state",       "/state.replaced",
-    "/images",   "/journal", "/work",    "/received",  "/doubt", "/read-errors", NULL};
-
 static bool exists(const char *directory, const char *entry)
 {
     char *path = files_join(directory, entry);
@@ -47,12 +42,12 @@ enum status temporary_check(const char *directory, bool is_temporary, bool *is_m
                          "use an empty directory for a permanent member",
                          directory);
     }
-    for (size_t i = 0; is_temporary && !*is_marked && entries[i] != NULL; i++) {
-        if (exists(directory, entries[i])) {
+    for (size_t i = 0; is_temporary && !*is_marked && data_entries[i].path != NULL; i++) {
+        if ((data_entries[i].flags & DATA_WIPED) != 0 && exists(directory, data_entries[i].path)) {
             return error_set(error, STATUS_INVALID,
                              "--temporary: data directory \"%s\" holds data of a permanent member "
                              "(\"%s\"), which would be deleted: use an empty directory",
-                             directory, entries[i] + 1);
+                             directory, data_entries[i].path + 1);
         }
     }
     return STATUS_OK;
@@ -82,8 +77,10 @@ static enum status prepare_locked(const char *directory, bool *continues, struct
         return create(directory, FILE_MARK, error);
     }
     status = file_tree_remove(directory, FILE_CONTINUE, error);
-    for (size_t i = 0; status == STATUS_OK && !*continues && entries[i] != NULL; i++) {
-        status = file_tree_remove(directory, entries[i], error);
+    for (size_t i = 0; status == STATUS_OK && !*continues && data_entries[i].path != NULL; i++) {
+        if ((data_entries[i].flags & DATA_WIPED) != 0) {
+            status = file_tree_remove(directory, data_entries[i].path, error);
+        }
     }
     return status;
 }

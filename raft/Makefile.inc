@@ -1,10 +1,9 @@
 # Replication.
 
-EXTRA_DIST += raft/README.md
+EXTRA_DIST += raft/README.md raft/repair/README.md
 
 libraftroom_a_SOURCES = \
 	raft/agreement/agreement.c raft/agreement/agreement.h \
-	raft/agreement/agreement_backlog.c \
 	raft/agreement/agreement_drafts.c \
 	raft/agreement/agreement_execution.c \
 	raft/agreement/agreement_leading.c \
@@ -13,6 +12,7 @@ libraftroom_a_SOURCES = \
 	raft/agreement/agreement_peers.c \
 	raft/agreement/agreement_private.h \
 	raft/agreement/agreement_reads.c \
+	raft/agreement/agreement_repair.c \
 	raft/agreement/agreement_status.c \
 	raft/agreement/agreement_watch.c \
 	raft/agreement/batch.c raft/agreement/batch.h \
@@ -53,7 +53,7 @@ libraftroom_a_SOURCES = \
 	raft/members/warnings.c raft/members/warnings.h \
 	raft/members/writers.c raft/members/writers.h \
 	raft/model/draft_table.c raft/model/draft_table.h \
-	raft/model/damage.h \
+	raft/model/data_directory.c raft/model/data_directory.h \
 	raft/model/frame.c raft/model/frame.h \
 	raft/model/identity.c raft/model/identity.h \
 	raft/model/identity_json.c raft/model/identity_json.h \
@@ -90,7 +90,6 @@ libraftroom_a_SOURCES = \
 	raft/protocols/cluster_time.c raft/protocols/cluster_time.h \
 	raft/protocols/comparison.c raft/protocols/comparison.h \
 	raft/protocols/donors.c raft/protocols/donors.h \
-	raft/protocols/doubt.c raft/protocols/doubt.h \
 	raft/protocols/drafts.c raft/protocols/drafts.h \
 	raft/protocols/due_schedules.c raft/protocols/due_schedules.h \
 	raft/protocols/handover.c raft/protocols/handover.h \
@@ -114,17 +113,24 @@ libraftroom_a_SOURCES = \
 	raft/recovery/offline_restore.c \
 	raft/recovery/offline_survey.c \
 	raft/recovery/received.c raft/recovery/received.h \
-	raft/recovery/set_aside.c raft/recovery/set_aside.h \
 	raft/recovery/state_copy.c raft/recovery/state_copy.h \
 	raft/recovery/state_receiver.c raft/recovery/state_receiver.h \
 	raft/recovery/state_sender.c raft/recovery/state_sender.h \
 	raft/recovery/state_sender_archive.c raft/recovery/state_sender_private.h \
 	raft/recovery/state_transfer.c raft/recovery/state_transfer.h \
 	raft/recovery/step_receiver.c raft/recovery/step_receiver.h \
+	raft/repair/doubt.c raft/repair/doubt.h \
+	raft/repair/fork.c raft/repair/fork.h \
+	raft/repair/old_data.c raft/repair/old_data.h \
+	raft/repair/plan.c raft/repair/plan.h \
+	raft/repair/postponed.c raft/repair/postponed.h \
+	raft/repair/repair.c raft/repair/repair.h \
+	raft/repair/set_aside.c raft/repair/set_aside.h \
 	raft/seam/allocator.c raft/seam/allocator.h \
 	raft/seam/log_age.c raft/seam/log_age.h \
 	raft/seam/messages.c raft/seam/messages.h \
 	raft/seam/seam.c raft/seam/seam.h \
+	raft/seam/seam_history.c \
 	raft/seam/seam_io.c \
 	raft/seam/seam_liveness.c \
 	raft/seam/seam_members.c \
@@ -185,8 +191,9 @@ unit_tests += \
 	tests/unit/raft/recovery/test_offline \
 	tests/unit/raft/recovery/test_offline_faults \
 	tests/unit/raft/recovery/test_received \
-	tests/unit/raft/recovery/test_set_aside \
 	tests/unit/raft/recovery/test_state_transfer \
+	tests/unit/raft/repair/test_fork \
+	tests/unit/raft/repair/test_repair_start \
 	tests/unit/raft/seam/test_messages \
 	tests/unit/raft/seam/test_transport \
 	tests/unit/raft/seam/test_window
@@ -195,6 +202,6 @@ tests_unit_raft_log_test_disk_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=clock_sleep_ms
 tests_unit_raft_log_test_pointers_LDFLAGS = $(FAULTS)
 tests_unit_raft_log_test_promise_LDFLAGS = $(FAULTS)
 tests_unit_raft_log_test_segments_LDFLAGS = $(FAULTS)
-tests_unit_raft_recovery_test_set_aside_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=files_space
+tests_unit_raft_repair_test_repair_start_LDFLAGS = $(FAULTS) -Wl,--wrap=files_space
 tests_unit_raft_model_test_identity_LDFLAGS = $(FAULTS) -Wl,--wrap=setmntent
 tests_unit_raft_recovery_test_offline_faults_LDFLAGS = $(FAULTS)

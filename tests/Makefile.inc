@@ -248,7 +248,9 @@ faults_scripts = \
 	tests/faults/platform/test_platform \
 	tests/faults/platform/test_regions \
 	tests/faults/platform/test_regions_without_tls \
+	tests/faults/platform/test_forks \
 	tests/faults/platform/test_repair \
+	tests/faults/platform/test_repair_upgrade \
 	tests/faults/platform/test_resource_limits
 
 interop_programs = \
@@ -386,6 +388,7 @@ unit_tests += \
 sim_tests = \
 	tests/sim/test_sim \
 	tests/sim/test_zones \
+	tests/sim/test_repairs \
 	tests/sim/test_lost_disks \
 	tests/sim/test_temporary \
 	tests/sim/test_distance
@@ -412,6 +415,9 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/model.c tests/sim/model.h \
 	tests/sim/network.c \
 	tests/sim/node.c \
+	tests/sim/pairs.c tests/sim/pairs.h \
+	tests/sim/repair_cases.c tests/sim/repair_cases.h \
+	tests/sim/repairs.c tests/sim/repairs.h \
 	tests/sim/run.c tests/sim/run.h \
 	tests/sim/scenarios.c tests/sim/scenarios.h \
 	tests/sim/sim.c tests/sim/sim.h \
@@ -429,6 +435,7 @@ tests_sim_test_distance_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_leaders_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_leases_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_link_LDADD = tests/sim/libsim.a $(LDADD)
+tests_sim_test_repairs_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_lost_disks_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_restarts_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_seam_LDADD = tests/sim/libsim.a $(LDADD)

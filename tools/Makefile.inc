@@ -55,6 +55,7 @@ libtools_a_SOURCES = \
 	tools/agents/cli_agent_commands.h \
 	tools/agents/cli_task_output.c tools/agents/cli_task_output.h \
 	tools/agents/cli_task_steps.c \
+	tools/backup/apart.c tools/backup/apart.h \
 	tools/backup/cli_archive.c tools/backup/cli_archive.h \
 	tools/backup/cli_archive_copy.c \
 	tools/backup/cli_archive_full.c \

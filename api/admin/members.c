@@ -305,7 +305,8 @@ static enum status take_invitation(struct input *input, const json_t *object,
     return status;
 }
 
-/* The node has found damage, and names the id that it had. */
+/* A node of release 0.5.0 has found damage, and names the id that it had. Only a leader of that
+ * release replaces it. */
 static enum status take_repair(struct input *input, const json_t *object,
                                struct member_change *change)
 {

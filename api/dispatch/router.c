@@ -11,6 +11,7 @@
 #include <stdio.h>
 
 #include "api/access/access.h"
+#include "api/thread/node_status.h"
 #include "base/core/check.h"
 #include "base/text/grammar.h"
 #include "base/text/percent.h"
@@ -388,6 +389,21 @@ static bool refuse_part(struct request *request)
     return true;
 }
 
+/* Operators still need the other routes. */
+static bool refuse_for_damage(struct request *request, const struct route *route)
+{
+    static const char namespaces[] = "/v1/namespaces";
+
+    if (strncmp(route->pattern, namespaces, sizeof namespaces - 1) != 0 ||
+        (api_node_status(request->thread)->causes & NODE_CAUSE_DAMAGED) == 0) {
+        return false;
+    }
+    request_fail(request, PROBLEM_NOT_READY,
+                 "this node's state is damaged or under repair, so the request was not executed: "
+                 "use another node");
+    return true;
+}
+
 void router_dispatch(const struct route *table, bool local_only, struct request *request)
 {
     struct slice coding;
@@ -421,7 +437,7 @@ void router_dispatch(const struct route *table, bool local_only, struct request 
         refuse_method(request, route);
     } else if (has_coding(request, &coding)) {
         refuse_coding(request, coding);
-    } else if (!refuse_part(request)) {
+    } else if (!refuse_part(request) && !refuse_for_damage(request, route)) {
         if (local_only) {
             handler.call(request);
         } else {

@@ -156,6 +156,8 @@ const struct metric metric_table[] = {
      .help = "1 if this node may have lost log entries, and does not vote until it has caught up."},
     {"holdfast_set_aside", "gauge", METRIC_NODE, VALUE(node.trouble.has_set_aside),
      .help = "1 if this node found damage on its disk, and set-aside/ from that repair exists."},
+    {"holdfast_repair_postponed", "gauge", METRIC_NODE, VALUE(node.trouble.has_postponed),
+     .help = "1 if this node found damage in its state, and waits for a safe moment to repair it."},
     {"holdfast_states_split", "gauge", METRIC_NODE, VALUE(are_states_split),
      .help = "1 if the voters' states differ and no majority of the voters has the same state."},
     {"holdfast_state_received_bytes", "gauge", METRIC_NODE, VALUE(node.receiving.bytes),

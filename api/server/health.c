@@ -40,7 +40,7 @@ static unsigned causes_of(uint32_t bits, const char **causes)
         {NODE_CAUSE_BEHIND, "behind"},       {NODE_CAUSE_NEEDS_STATE, "needs-state"},
         {NODE_CAUSE_SLOW_DISK, "slow-disk"}, {NODE_CAUSE_CLOSING, "closing"},
         {NODE_CAUSE_JOINING, "joining"},     {NODE_CAUSE_APPLY_STUCK, "apply-stuck"},
-        {NODE_CAUSE_LAGGING, "lagging"},
+        {NODE_CAUSE_LAGGING, "lagging"},     {NODE_CAUSE_DAMAGED, "damaged"},
     };
     unsigned count = 0;
 

@@ -22,6 +22,8 @@
     X(bundles_kept_over_terms)                                                                     \
     X(condition_ignored)                                                                           \
     X(conflict_searched_one_by_one)                                                                \
+    X(donor_stops_at_once)                                                                         \
+    X(donors_take_turns_together)                                                                  \
     X(entries_sent_again)                                                                          \
     X(event_ids_forgotten)                                                                         \
     X(expires_early)                                                                               \
@@ -30,6 +32,7 @@
     X(far_proposals_not_pipelined)                                                                 \
     X(fastest_clock_followed)                                                                      \
     X(follower_never_full)                                                                         \
+    X(forked_witness_believed)                                                                     \
     X(handover_without_waiting)                                                                    \
     X(keys_forgotten)                                                                              \
     X(lane_overfilled)                                                                             \
@@ -58,6 +61,12 @@
     X(rule16_majority_not_asked)                                                                   \
     X(rule16_other_terms_counted)                                                                  \
     X(rule17_pointer_without_state)                                                                \
+    X(rule24_any_candidate_safe)                                                                   \
+    X(rule24_doubt_ends_early)                                                                     \
+    X(rule24_refilled_log_votes)                                                                   \
+    X(rule24_repairing_voter_counted)                                                              \
+    X(rule25_contradiction_accepted)                                                               \
+    X(rule25_uncommitted_entries_judged)                                                           \
     X(rule3_index_of_commit)                                                                       \
     X(rule4_lost_log_accepted)                                                                     \
     X(rule4_stored_beyond_commit)                                                                  \
@@ -68,13 +77,15 @@
     X(rule8_wrong_hint)                                                                            \
     X(rule9_commit_goes_back)                                                                      \
     X(session_user_ignored)                                                                        \
+    X(set_aside_deleted_early)                                                                     \
     X(settled_too_early)                                                                           \
     X(slow_disk_leads_on)                                                                          \
     X(state_depends_on_node)                                                                       \
-    X(time_goes_back)                                                                              \
-    X(timeouts_ignore_distance)                                                                    \
     X(task_epoch_ignored)                                                                          \
     X(task_epoch_stays)                                                                            \
+    X(term_discarded)                                                                              \
+    X(time_goes_back)                                                                              \
+    X(timeouts_ignore_distance)                                                                    \
     X(told_before_stored)                                                                          \
     X(uncertain_called_refused)                                                                    \
     X(uncommitted_unlimited)                                                                       \
@@ -83,6 +94,7 @@
     X(unsent_kept)                                                                                 \
     X(vote_not_stored)                                                                             \
     X(votes_for_all)                                                                               \
+    X(waiting_disk_blocks_writes)                                                                  \
     X(window_of_8_entries)
 
 enum mutation {

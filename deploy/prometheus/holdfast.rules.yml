@@ -107,12 +107,12 @@ groups:
       # --- Ticket: not urgent -----------------------------------------------------------------------
 
       - alert: HoldfastDamaged
-        expr: holdfast_set_aside == 1
+        expr: holdfast_set_aside == 1 or holdfast_repair_postponed == 1
         for: 1m
         labels:
           severity: ticket
         annotations:
-          summary: '{{ $labels.instance }} found damage on its disk, and replaces itself or has done so.'
+          summary: '{{ $labels.instance }} found damage on its disk, and waits for its repair, is under repair, or has finished it.'
           runbook_url: docs/runbooks.md#holdfastdamaged
 
       # Nodes that have just started have not had time for a test restore.

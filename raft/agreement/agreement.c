@@ -273,11 +273,12 @@ void agreement_frame(struct agreement *agreement, uint64_t peer_id, const struct
     if (frame->type == FRAME_STATUS || frame->type == FRAME_STATUS_STEPS) {
         roster_hear(&agreement->roster, peer_id, &frame->status, now_ms);
         if (agreement->options.feature_level >= FEATURE_LEVEL_DAMAGE) {
-            doubt_hear_status(&agreement->doubt, peer_id, &frame->status);
+            doubt_hear_status(&agreement->doubt, peer_id, &frame->status, now_ms);
         }
     }
-    if (frame->type == FRAME_CONDITION) { /* A candidate may be unknown to this node. */
-        doubt_hear(&agreement->doubt, peer_id, &frame->condition, now_ms);
+    /* A candidate may be unknown to this node. */
+    if (frame->type == FRAME_CONDITION || frame->type == FRAME_CONDITION_HISTORY) {
+        doubt_hear(&agreement->doubt, peer_id, frame, now_ms);
         return;
     }
     if (agreement_on_departure(agreement, peer_id, frame)) {
@@ -476,7 +477,7 @@ static void set_maxima(struct agreement_options *options)
 
 static void on_wrong_state(void *data, const struct error *error)
 {
-    agreement_exit(data, NODE_EXIT_DAMAGED, error);
+    agreement_exit(data, NODE_EXIT_DIFFERS, error);
 }
 
 static void open_state_check(struct agreement *agreement)

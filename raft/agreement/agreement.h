@@ -31,7 +31,7 @@
 #include "raft/members/membership.h"
 #include "raft/model/requests.h"
 #include "raft/model/status.h"
-#include "raft/protocols/doubt.h"
+#include "raft/repair/doubt.h"
 #include "storage/machine/applier.h"
 
 struct agreement;
@@ -119,6 +119,12 @@ struct agreement *agreement_open(const struct agreement_options *options, struct
 
 /* Borrowed; for what the node stores and knows of its disk. */
 struct doubt *agreement_doubt(struct agreement *agreement);
+/* A snapshot for another member has found that the state is damaged (raft/repair/postponed.h). The
+ * node ends with NODE_EXIT_DAMAGED_STATE when that is safe. */
+void agreement_postpone_damage(struct agreement *agreement, const char *cause);
+/* May Raft messages or a state pass between this node and @peer? As seam_options.allows_peer, with
+ * the agreement as @data. */
+bool agreement_allows_peer(void *data, uint64_t peer, bool contradicts);
 
 /* Events. @now_ms is monotonic time; @wall_ms is the machine's clock. */
 /* Takes @request, whose kind is set, until it is answered; that may be at once. */
@@ -178,7 +184,7 @@ bool agreement_is_state_urgent(const struct agreement *agreement);
 /* Somebody gets a state, or did a moment ago, and may need the journal of this node. */
 bool agreement_holds_journal(const struct agreement *agreement);
 /* The members that may have it, the best to ask first. */
-unsigned agreement_donors(const struct agreement *agreement, uint64_t ids[LIMIT_MEMBERS]);
+unsigned agreement_donors(struct agreement *agreement, uint64_t ids[LIMIT_MEMBERS]);
 
 /* This node will leave soon: leadership is handed over, once, so that it does not go around when
  * all nodes are to leave. */

@@ -42,6 +42,17 @@ static void tell(void *data, uint64_t asker, uint64_t number,
     (void)agreement->options.send(agreement->options.data, asker, &frame);
 }
 
+static void on_answer(void *data, struct node_request *request)
+{
+    struct agreement *agreement = data;
+
+    if (request == &agreement->turn.base) {
+        agreement_on_turn(agreement);
+    } else {
+        agreement_answer(agreement, request);
+    }
+}
+
 void agreement_open_members(struct agreement *agreement)
 {
     const struct changes_options changes = {
@@ -70,9 +81,9 @@ void agreement_open_members(struct agreement *agreement)
         .roster = &agreement->roster,
         .table = &agreement->table,
         .changes = &agreement->changes,
-        .data = agreement->options.data,
-        .send = agreement->options.send,
-        .answer = agreement->options.answer,
+        .data = agreement,
+        .send = agreement_send,
+        .answer = on_answer,
     };
 
     changes_init(&agreement->changes, &changes);

@@ -94,6 +94,11 @@ struct agreement {
     bool is_short_of_disk;
     bool storage_full;
 
+    /* Postponed damage. */
+    struct error postponed; /* STATUS_OK: there is none. */
+    struct member_change turn;
+    bool is_asking_for_turn;
+
     /* Lag. */
     struct lag_history committed;
     struct lag_readiness readiness;
@@ -161,11 +166,9 @@ void agreement_propose(struct agreement *agreement);
 /* Take the seam's callbacks. */
 void agreement_listen(struct agreement *agreement);
 
-/* --- agreement_backlog.c --- */
+/* --- agreement_watch.c --- */
 
-/* At each tick, tell the leader if this node's clients wait long for execution; and, as the leader,
- * hear that of @member. */
-void agreement_watch_backlog(struct agreement *agreement);
+/* As the leader: the clients of @member wait long for execution. */
 void agreement_on_backlog(struct agreement *agreement, uint64_t member, uint64_t waited_ms);
 
 /* --- agreement_reads.c --- */
@@ -190,10 +193,14 @@ void agreement_flush_leases(struct agreement *agreement);
 /* As the leader: must reads that begin now wait for the end of leases that is under way? */
 bool agreement_awaits_leases(const struct agreement *agreement);
 
-/* --- agreement_watch.c --- */
+/* --- agreement_repair.c --- */
 
 void agreement_open_doubt(struct agreement *agreement);
 bool agreement_allows_ballot(void *data, const struct seam_ballot *ballot); /* For the seam. */
+/* At each tick. */
+void agreement_watch_damage(struct agreement *agreement);
+/* agreement->turn is answered. */
+void agreement_on_turn(struct agreement *agreement);
 
 /* --- agreement_drafts.c --- */
 

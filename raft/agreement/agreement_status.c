@@ -117,6 +117,9 @@ static uint32_t causes_of(const struct agreement *agreement)
     causes |= view->needs_state ? NODE_CAUSE_NEEDS_STATE : 0;
     causes |= view->oldest_append_ms >= AGREEMENT_SLOW_DISK_MS ? NODE_CAUSE_SLOW_DISK : 0;
     causes |= agreement->is_closing ? NODE_CAUSE_CLOSING : 0;
+    if (agreement->postponed.status != STATUS_OK && view->state != SEAM_LEADER) {
+        causes |= NODE_CAUSE_DAMAGED;
+    }
     causes |= lacks_vote(agreement) ? NODE_CAUSE_JOINING : 0;
     return causes;
 }
@@ -190,7 +193,8 @@ static void describe_peer(const struct agreement *agreement, const struct roster
     member->state_differs = peer->state_differs;
     member->unreached_ms = roster_unreached_ms(&agreement->roster, peer, agreement->now_ms);
     member->healthy = roster_is_fresh(peer, ROSTER_FRESH_MS, agreement->now_ms) &&
-                      member->unreached_ms == 0 && !peer->status.short_of_disk;
+                      member->unreached_ms == 0 && !peer->status.short_of_disk &&
+                      !peer->has_diverged;
     member->is_short_of_disk = peer->status.short_of_disk;
     member->free_disk_bytes = peer->was_heard ? peer->status.free_disk_bytes : UINT64_MAX;
     member->needs_state = peer->status.needs_state;
@@ -264,9 +268,18 @@ void agreement_set_duties(struct agreement *agreement, const struct member_dutie
 
 /* --- State transfer --- */
 
-unsigned agreement_donors(const struct agreement *agreement, uint64_t ids[LIMIT_MEMBERS])
+unsigned agreement_donors(struct agreement *agreement, uint64_t ids[LIMIT_MEMBERS])
 {
-    return donors_choose(&agreement->roster, &agreement->view, agreement->now_ms, ids);
+    const unsigned n_all =
+        donors_choose(&agreement->roster, &agreement->view, agreement->now_ms, ids);
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < n_all; i++) {
+        if (agreement_allows_peer(agreement, ids[i], false)) {
+            ids[n++] = ids[i];
+        }
+    }
+    return n;
 }
 
 bool agreement_holds_journal(const struct agreement *agreement)

@@ -29,7 +29,7 @@ static void add_peer(const struct changes *changes, const struct roster_peer *pe
         .id = peer->id,
         .role = peer->role,
         .is_well = roster_is_fresh(peer, ROSTER_FRESH_MS, changes->now_ms) &&
-                   !peer->status.needs_state && !peer->is_in_doubt,
+                   !peer->status.needs_state && !peer->is_in_doubt && !peer->has_diverged,
         .needs_state = peer->status.needs_state,
         .was_heard = peer->was_heard,
         .keeps_pace =
@@ -172,50 +172,35 @@ static const char *kind_text(enum member_change_kind kind)
         [MEMBER_CHANGE_UPDATE] = "change the addresses of a member",
         [MEMBER_CHANGE_REPLACE] = "add a member, or replace a lost one",
         [MEMBER_CHANGE_RESTART] = "drain a member for its restart",
-        [MEMBER_CHANGE_REPAIR_LOG] = "replace a member with a damaged log",
-        [MEMBER_CHANGE_REPAIR_STATE] = "replace a member with a damaged state",
     };
 
     return texts[kind];
 }
 
-/* What the new node is to be. It gets the vote of the lost member, unless it does not want one.
- * After a repair, it also keeps any other role. */
+/* What the new node is to be. It gets the vote of the lost member, unless it does not want one. */
 static enum member_wanted inherit_role(const struct changes *changes,
                                        const struct member_change *change,
                                        const struct membership_row *lost)
 {
     const struct roster_peer *peer = roster_find(changes->options.roster, lost->id);
-    const bool is_repair = membership_is_repair(change->kind);
-    const int role = peer == NULL ? NODE_ROLE_NONE : peer->role;
 
-    if (role == NODE_ROLE_VOTER && (is_repair || change->wanted == MEMBER_AUTO) &&
-        !membership_loses_vote(changes->options.table, lost->id)) {
-        return MEMBER_VOTER;
-    }
-    if (!is_repair) {
-        return change->wanted;
-    }
-    if (lost->wanted != MEMBER_AS_IS) {
-        return lost->wanted;
-    }
-    return role == NODE_ROLE_SPARE ? MEMBER_SPARE : MEMBER_STANDBY;
+    return peer != NULL && peer->role == NODE_ROLE_VOTER && change->wanted == MEMBER_AUTO &&
+                   !membership_loses_vote(changes->options.table, lost->id)
+               ? MEMBER_VOTER
+               : change->wanted;
 }
 
 static void replace_lost(struct changes *changes, const struct member_change *change, uint64_t id,
                          const struct membership_row *lost)
 {
     const struct member_change removal = {.kind = MEMBER_CHANGE_REMOVE};
-    struct operation operations[3];
+    struct operation operations[2];
 
     changes_operation_of(changes, &removal, lost->id, &operations[0]);
     changes_operation_of(changes, change, id, &operations[1]);
     operations[1].member.wanted = inherit_role(changes, change, lost);
-    operations[2] =
-        (struct operation){.kind = OPERATION_MEMBER_DAMAGED, .member = {.id = lost->id}};
-    log_warn("cluster", "replacing a %s member with an empty node name={member}%s",
-             membership_is_repair(change->kind) ? "damaged" : "lost", lost->name);
-    changes_propose(changes, operations, change->kind == MEMBER_CHANGE_REPAIR_STATE ? 3 : 2);
+    log_warn("cluster", "replacing a lost member with an empty node name={member}%s", lost->name);
+    changes_propose(changes, operations, 2);
 }
 
 void changes_carry_out(struct changes *changes, const struct member_change *change,

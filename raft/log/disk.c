@@ -133,6 +133,22 @@ static int tell_libraft(struct disk *disk, const struct error *error)
     return error->status == STATUS_CORRUPT ? RAFT_CORRUPT : RAFT_IOERR;
 }
 
+/* libraft's copy of the term and the vote may be what was damaged. */
+static int restore_promise(struct disk *disk, raft_term *term, raft_id *voted_for)
+{
+    const struct promise loaded = {.term = *term, .vote = *voted_for};
+    const struct promise kept = promises_kept(disk->promises);
+    int rv;
+
+    if (!disk->options.is_refilling || promises_check(disk->promises, &loaded, NULL) == STATUS_OK) {
+        return 0;
+    }
+    *term = kept.term;
+    *voted_for = kept.vote;
+    rv = disk->set_term(&disk->io, kept.term);
+    return rv == 0 && kept.vote != 0 ? disk->set_vote(&disk->io, kept.vote) : rv;
+}
+
 static int on_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
                    struct raft_snapshot **snapshot, raft_index *start_index,
                    struct raft_entry *entries[], size_t *n_entries)
@@ -143,6 +159,11 @@ static int on_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
     int rv = disk->load(io, term, voted_for, snapshot, start_index, entries, n_entries);
 
     if (rv != 0) {
+        return rv;
+    }
+    rv = restore_promise(disk, term, voted_for);
+    if (rv != 0) {
+        loaded_release(*snapshot, *entries, *n_entries);
         return rv;
     }
     disk->promised = (struct promise){.term = *term, .vote = *voted_for};

@@ -22,6 +22,7 @@ struct disk_options {
     uint64_t state_stored;               /* storage/machine/machine.h */
     struct identity_directory *data_directory; /* As in log_end.h, ... */
     enum log_end_policy policy;                /* ... and so is this. */
+    bool is_refilling; /* The log was set aside: the promise replaces an older term and vote. */
     void *data;
     /* A write to the log failed, and libraft would try again on top of it: the process must stop.
      * Called from the loop. */

@@ -15,6 +15,7 @@
 #include "base/core/buffer.h"
 #include "base/core/memory.h"
 #include "base/core/wire.h"
+#include "base/os/files.h"
 
 #define PLACES       2u
 #define PLACE_BYTES  4096u /* No write of one touches a sector of the other. */
@@ -146,7 +147,56 @@ enum status promises_open(const char *directory, struct promises **promises, str
     return STATUS_OK;
 }
 
+/* Only the first promise leaves the other place empty. */
+static enum status read_last(const uint8_t *bytes, const char *path, struct promise *promise,
+                             struct error *error)
+{
+    struct promises found = {.fd = -1};
+    const enum status status = find_newest(&found, bytes, path, error);
+    uint64_t sequence;
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (found.sequence == 0) {
+        return error_set(error, STATUS_NOT_FOUND, "\"%s\" is empty", path);
+    }
+    if (read_place(slice_of(bytes + (found.sequence + 1) % PLACES * PLACE_BYTES, RECORD_BYTES),
+                   &sequence, promise) != (found.sequence == 1 ? PLACE_EMPTY : PLACE_GOOD)) {
+        return error_set(error, STATUS_CORRUPT, "\"%s\" is damaged", path);
+    }
+    *promise = found.kept;
+    return STATUS_OK;
+}
+
+enum status promises_read(const char *directory, struct promise *promise, struct error *error)
+{
+    char *path = files_join(directory, "/promise");
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    uint8_t bytes[FILE_BYTES];
+    const ssize_t n = fd < 0 ? -1 : read(fd, bytes, sizeof bytes);
+    enum status status;
+
+    if (n < 0) {
+        status = fail(errno, "read", path, error);
+    } else if (n < (ssize_t)sizeof bytes) {
+        status = error_set(error, STATUS_CORRUPT, "\"%s\" is too short", path);
+    } else {
+        status = read_last(bytes, path, promise, error);
+    }
+    if (fd >= 0) {
+        (void)close(fd); /* Only read. */
+    }
+    free(path);
+    return status;
+}
+
 /* --- Checking and keeping --- */
+
+struct promise promises_kept(const struct promises *promises)
+{
+    return promises->kept;
+}
 
 enum status promises_check(const struct promises *promises, const struct promise *loaded,
                            struct error *error)

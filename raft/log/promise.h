@@ -28,6 +28,13 @@ struct promises;
 MUST_USE enum status promises_open(const char *directory, struct promises **promises,
                                    struct error *error);
 
+/* What the file in @directory says, if that is certainly the last promise. It changes nothing.
+ * STATUS_NOT_FOUND: there is none. STATUS_CORRUPT: either place is unusable. STATUS_IO. */
+MUST_USE enum status promises_read(const char *directory, struct promise *promise,
+                                   struct error *error);
+
+struct promise promises_kept(const struct promises *promises);
+
 /* Is @loaded at least what was promised? STATUS_CORRUPT. */
 MUST_USE enum status promises_check(const struct promises *promises, const struct promise *loaded,
                                     struct error *error);

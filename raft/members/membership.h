@@ -145,7 +145,7 @@ static inline bool membership_is_repair(enum member_change_kind kind)
     return kind == MEMBER_CHANGE_REPAIR_LOG || kind == MEMBER_CHANGE_REPAIR_STATE;
 }
 
-/* Does the new node take the place of the member that has its name? */
+/* Does the new node want the place of the member that has its name? */
 static inline bool membership_is_replacement(enum member_change_kind kind)
 {
     return kind == MEMBER_CHANGE_REPLACE || membership_is_repair(kind);
@@ -187,7 +187,7 @@ bool membership_may_restart(const struct membership_table *table,
 /* Is the member of @row lost, so that a new node with its name may take its place, as far as the
  * voters' health allows? If not, @text says why. */
 bool membership_is_lost(const struct membership_table *table, const struct membership_view *view,
-                        const struct membership_row *row, enum member_change_kind kind, char *text,
+                        const struct membership_row *row, char *text,
                         size_t size);
 
 /* May @id be made the leader by hand, or take over? */

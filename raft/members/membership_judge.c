@@ -165,30 +165,6 @@ static bool has_address(const struct membership_row *row, const struct member_ch
            strcmp(row->api_address, change->api_address) == 0;
 }
 
-/* A repair replaces one id, and adds nobody in any other case. Refuses it if that id is no member.
- */
-static bool has_damaged_member(const struct judgement *judgement)
-{
-    const struct member_change *change = judgement->change;
-    const struct membership_row *row = membership_find(judgement->table, change->from);
-
-    if (row != NULL && strcmp(row->name, change->name) == 0) {
-        return true;
-    }
-    if (membership_find_removed(judgement->table, change->from) != NULL) {
-        decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_REMOVED,
-               "the damaged member %016" PRIx64
-               " was removed from this cluster: to add the node again, start it with an empty data "
-               "directory and --join",
-               change->from);
-    } else {
-        decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_OTHER_CLUSTER,
-               "this cluster has never had a member \"%s\" with id %016" PRIx64, change->name,
-               change->from);
-    }
-    return false;
-}
-
 static void judge_add(const struct judgement *judgement)
 {
     const struct membership_member *member;
@@ -208,7 +184,10 @@ static void judge_add(const struct judgement *judgement)
             return;
         }
     }
-    if (membership_is_repair(judgement->change->kind) && !has_damaged_member(judgement)) {
+    if (membership_is_repair(judgement->change->kind)) {
+        decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_VERSION,
+               "the leader's version no longer replaces a damaged node by itself: move the node's "
+               "data directory away, and start it with --join and --replace-lost");
         return;
     }
     if (membership_waits_for_temporary(judgement->table, judgement->change, text, sizeof text)) {
@@ -238,8 +217,8 @@ static void judge_add(const struct judgement *judgement)
             return;
         }
     }
-    if (lost != NULL && !membership_is_lost(judgement->table, judgement->view, lost,
-                                            judgement->change->kind, text, sizeof text)) {
+    if (lost != NULL && !membership_is_lost(judgement->table, judgement->view, lost, text,
+                                            sizeof text)) {
         decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_BUSY, "%s", text);
         return;
     }

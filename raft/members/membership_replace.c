@@ -35,14 +35,11 @@ find_changing(const struct membership_table *table, const struct membership_view
 }
 
 bool membership_is_lost(const struct membership_table *table, const struct membership_view *view,
-                        const struct membership_row *row, enum member_change_kind kind, char *text,
-                        size_t size)
+                        const struct membership_row *row, char *text, size_t size)
 {
     const struct membership_member *member = membership_find_member(view, row->id);
     const struct membership_member *other = find_changing(table, view, row->id);
-    const uint64_t usual_ms = view->lost_ms == 0 ? LOST_MS : view->lost_ms;
-    /* A node that has found damage knows that its old process is gone. */
-    const uint64_t lost_ms = membership_is_repair(kind) ? LED_MS : usual_ms;
+    const uint64_t lost_ms = view->lost_ms == 0 ? LOST_MS : view->lost_ms;
     char missing[LIMIT_NAME_BYTES + 64];
 
     if (member == NULL) {

@@ -164,6 +164,13 @@ static void look_at_member(struct search *search, const struct node_member *memb
     if (member->is_leaving || (member->is_temporary && is_silent(search->status, member))) {
         return; /* It is to go. */
     }
+    if (member->trouble.has_diverged) { /* A restart would not help. */
+        add(search, WARNING_DIVERGED, member->id,
+            "%s has another history, and may have the only copy of acknowledged writes. Save its "
+            "directory, then replace it, or recover it instead of this cluster (holdfast recover)",
+            name_of(member, (char[MEMBER_NAME_BYTES]){0}));
+        return;
+    }
     if (is_silent(search->status, member)) {
         look_at_silence(search, member);
         return;
@@ -270,7 +277,9 @@ static void look_at_states(struct search *search)
     if (status->warnings & NODE_WARNING_STATE_DIFFERS) {
         add(search, WARNING_STATE_DIFFERS, 0,
             "this node's state differs from that of %s: the majority of voters decides which state "
-            "is correct, and a node with the wrong state exits",
+            "is correct, and a node with another state exits. Unless it was damaged, it may have "
+            "the "
+            "only copy of acknowledged writes, so save its directory",
             names);
     }
     if (status->warnings & NODE_WARNING_STATES_SPLIT) {
@@ -369,29 +378,46 @@ static void look_at_doubt(struct search *search, uint64_t id, const char *name, 
               "directory accepts the possible loss of writes");
 }
 
-/* @member is NULL while this node is not a member again. */
+/* What a node does about the damage that it has found. */
+static const char *describe_repair(const struct node_status *status,
+                                   const struct node_member *member,
+                                   const struct member_trouble *trouble)
+{
+    if (trouble->is_repairing && trouble->is_in_doubt) {
+        return status->leader_id != 0
+                   ? "is copying the log from the leader: check its disk"
+                   : "needs a leader to copy the log from: start all voters. If too many are lost, "
+                     "use \"holdfast recover\" on an intact node, or else restore the archive";
+    }
+    if (trouble->has_postponed) {
+        return "keeps voting until all other voters are healthy and one member is undamaged. Then "
+               "it restarts to repair itself: check its disk";
+    }
+    if (member != NULL && member->needs_state && member->receiving.donor == 0 &&
+        status->leader_id == 0) {
+        return "waits for an intact member to send the state: start all nodes. If none can, use "
+               "\"holdfast recover\" on an intact node, or else restore the archive";
+    }
+    if (member == NULL || member->needs_state) {
+        return "is copying the state from another member: check its disk";
+    }
+    return "has repaired itself: check its disk. It does not repair itself again while set-aside/ "
+           "exists, which it removes after a day";
+}
+
+/* @member is NULL while this node does not know its role. */
 static void look_at_trouble(struct search *search, const struct node_member *member,
                             const struct member_trouble *trouble)
 {
     char text[MEMBER_NAME_BYTES];
     const char *name = member == NULL ? "this node" : name_of(member, text);
     const uint64_t id = member == NULL ? 0 : member->id;
-    const char *doing = "has replaced itself: check its disk. It does not repair itself again "
-                        "while set-aside/ exists, which it removes after a day";
 
-    if (member == NULL && search->status->id == 0) {
-        doing = "waits for the cluster to replace it, which requires that all other voters are "
-                "healthy. If another is damaged too, remove that one (holdfast member remove "
-                "--force)";
-    } else if (member == NULL || member->needs_state ||
-               (member->wanted == MEMBER_VOTER && member->role != NODE_ROLE_VOTER)) {
-        doing = "is copying the state from the other members: check its disk";
-    }
-    if (trouble->is_in_doubt) {
+    if (trouble->is_in_doubt && !trouble->is_repairing) {
         look_at_doubt(search, id, name, trouble->cause);
-    } else if (trouble->has_set_aside) {
+    } else if (trouble->has_set_aside || trouble->has_postponed || trouble->is_repairing) {
         add(search, WARNING_DAMAGE, id, "%s found damage (%s), and %s", name, trouble->cause,
-            doing);
+            describe_repair(search->status, member, trouble));
     }
 }
 
@@ -461,6 +487,7 @@ const char *warning_code(enum warning_kind kind)
         [WARNING_COPY] = "member-copied",
         [WARNING_DOUBT] = "member-in-doubt",
         [WARNING_DAMAGE] = "member-damaged",
+        [WARNING_DIVERGED] = "member-diverged",
     };
 
     return codes[kind];
@@ -476,7 +503,7 @@ static void tell_end(const struct node_status *status, enum warning_kind kind, u
         const struct node_member *member = &status->members[i];
 
         if (member->id != id || is_silent(status, member) || kind == WARNING_COPY ||
-            kind == WARNING_DOUBT || kind == WARNING_DAMAGE) {
+            kind == WARNING_DOUBT || kind == WARNING_DAMAGE || kind == WARNING_DIVERGED) {
             continue;
         }
         if (kind == WARNING_DISK) {

@@ -23,7 +23,8 @@ enum warning_kind {
     WARNING_LAGS,          /* A member responds, but its log is far behind. */
     WARNING_COPY,          /* A second process has run as a member. */
     WARNING_DOUBT,         /* A member may have lost entries, and does not vote. */
-    WARNING_DAMAGE,        /* It has found damage, and has set its data aside. */
+    WARNING_DAMAGE,        /* It has found damage, and waits, repairs it, or has done so. */
+    WARNING_DIVERGED,      /* It has committed another history. */
     WARNING_KINDS
 };
 

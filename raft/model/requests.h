@@ -120,8 +120,8 @@ enum member_change_kind {
                                    feature  level 2. */
     MEMBER_CHANGE_REPLACE = 8, /* ADD; if there is a member of that name, in its place, should it be
                                   lost. Needs a leader of feature level 2. */
-    /* REPLACE of the member @from, whose node has found damage in its log or its state, and is
-     * empty now. Both need feature level 5. */
+    /* Of release 0.5.0: REPLACE of the member @from, whose node has found damage in its log or its
+     * state. A leader of this version refuses both. */
     MEMBER_CHANGE_REPAIR_LOG = 9,
     MEMBER_CHANGE_REPAIR_STATE = 10,
     MEMBER_CHANGE_KINDS

@@ -12,12 +12,16 @@
 #include "storage/schema/operation.h"
 
 enum node_exit {
-    NODE_EXIT_DAMAGED,  /* A disk, log or record cannot be trusted. */
-    NODE_EXIT_REMOVED,  /* This node is no member any more. */
-    NODE_EXIT_RESTART,  /* A restart cures it: the supervisor should do that. */
-    NODE_EXIT_RELOAD,   /* A state was received: the process starts itself again with it. */
-    NODE_EXIT_OUTDATED, /* The cluster has features that this program does not know. */
-    NODE_EXIT_SETTINGS, /* A setting is wrong. */
+    NODE_EXIT_DAMAGED,       /* The data directory cannot be trusted, ... */
+    NODE_EXIT_DAMAGED_STATE, /* ... or only this part, ... */
+    NODE_EXIT_DAMAGED_LOG,   /* ... or this one. */
+    NODE_EXIT_DIFFERS,       /* Its state differs from the majority's, or from what its log says. */
+    NODE_EXIT_DIVERGED,      /* A majority has committed another history. */
+    NODE_EXIT_REMOVED,       /* This node is no member any more. */
+    NODE_EXIT_RESTART,       /* A restart cures it: the supervisor should do that. */
+    NODE_EXIT_RELOAD,        /* A state was received: the process starts itself again with it. */
+    NODE_EXIT_OUTDATED,      /* The cluster has features that this program does not know. */
+    NODE_EXIT_SETTINGS,      /* A setting is wrong. */
 };
 
 enum node_role { NODE_ROLE_NONE, NODE_ROLE_VOTER, NODE_ROLE_STANDBY, NODE_ROLE_SPARE };
@@ -77,8 +81,11 @@ struct member_duties {
 /* What a member has found on its disk (docs/damage.md). */
 struct member_trouble {
     bool is_in_doubt;
+    bool has_postponed;                 /* Its state is damaged, and it waits for a safe moment. */
     bool has_set_aside;                 /* It was damaged, and still has its old data. */
     char cause[MEMBER_CAUSE_BYTES + 1]; /* Of the first of these that holds. */
+    bool is_repairing;                  /* It lacks the state or the log that it has set aside. */
+    bool has_diverged;                  /* It has committed another history than this node. */
 };
 
 struct node_member {
@@ -97,7 +104,7 @@ struct node_member {
     uint64_t last_contact_ms; /* Milliseconds since it was heard; UINT64_MAX: never. 0 for self. */
     uint64_t watched_ms;      /* So long this node has listened for it. */
     bool state_differs;       /* It has another state at the same index than this node. */
-    bool healthy;             /* Heard within a second, reached, and not short of disk. */
+    bool healthy;             /* Heard within a second, reached, not short of disk, not diverged. */
     uint64_t unreached_ms;    /* Since this node has no connection to it; 0: it has, ... */
     enum node_link link;      /* ... and of this kind. */
     bool is_short_of_disk;    /* It said so last ... */
@@ -123,6 +130,7 @@ struct node_member {
 #define NODE_CAUSE_JOINING     64u  /* It waits to be taken in, or for its first state. */
 #define NODE_CAUSE_APPLY_STUCK 128u /* The apply thread spins (base/os/watchdog.h). */
 #define NODE_CAUSE_LAGGING     256u /* A standby is too far behind (raft/members/lag.h). */
+#define NODE_CAUSE_DAMAGED     512u /* Its state is damaged or under repair, so it serves no data. */
 
 /* What is wrong though it may serve; bits. */
 #define NODE_WARNING_STATE_DIFFERS 1u /* A member has another state than this node. */

@@ -10,6 +10,7 @@
 #include "base/core/error.h"
 #include "raft/model/requests.h"
 #include "raft/model/status.h"
+#include "raft/repair/repair.h"
 
 struct node;
 struct store;
@@ -20,6 +21,9 @@ struct rates;
 struct authority_file;
 struct mirror;
 struct totals;
+
+/* What a snapshot for another member met in the last process, which could not continue. */
+enum snapshot_fault { SNAPSHOT_FAULT_NONE, SNAPSHOT_FAULT_DAMAGE, SNAPSHOT_FAULT_READ_ERROR };
 
 struct node_options {
     const char *name;
@@ -33,10 +37,9 @@ struct node_options {
                                     not name it, or the others formed theirs without it. */
     bool replaces_lost; /* It takes the place of a lost member of its name, and is not ready
                            before it has the vote of that one. */
-    /* Why this node has set its data aside (raft/recovery/set_aside.h), borrowed; NULL: it has
-     * none. */
-    const char *damage;
-    const char *only_cluster;    /* An empty node joins no other; borrowed. NULL: any. */
+    struct repair repair; /* From repair_prepare(). */
+    enum snapshot_fault snapshot_fault;
+    enum data_part *failed_part; /* Set if node_open() fails because of one part; may be NULL. */
     const char *invitation;      /* To that cluster (base/net/invitation.h), of no interest once
                                     the node has its authority; NULL: none. */
     const char *zone;            /* NULL: none. */
@@ -79,22 +82,22 @@ struct node_options {
 };
 
 /* Lock the data directory, read the identity, open the store in it, check the log, start the
- * threads (consensus and apply). A damaged record is marked in the data directory, so that the next
- * start refuses, before on_exit() is called with NODE_EXIT_DAMAGED. Returns before the cluster is
- * formed. STATUS_MISMATCH: the directory belongs to another node or cluster. STATUS_CORRUPT: the
- * log or state is damaged. */
+ * threads (consensus and apply). Damage and divergence that on_exit() reports are marked in the
+ * data directory before. Returns before the cluster is formed. STATUS_MISMATCH: the directory
+ * belongs to another node or cluster. STATUS_CORRUPT: the log or state is damaged. */
 MUST_USE enum status node_open(const struct node_options *options, struct node **node,
                                struct error *error);
 
-/* Any thread: the data that was set aside is gone, so the warning ends. */
-void node_forget_damage(struct node *node);
+/* The part that @why names, if any. */
+enum data_part node_exit_part(enum node_exit why);
 
 /* node_close() will follow: hand leadership over, and say NODE_CAUSE_CLOSING, but serve on. Returns
  * at once. */
 void node_resign(struct node *node);
 
-/* Hand leadership over, finish what is in flight (2 s at most), sync, and stop the threads.
- * Requests still waiting come back with STATUS_CLOSED or STATUS_UNCERTAIN. Blocks. */
+/* Hand leadership over, finish what is in flight (2 s at most), sync, archive the last entries (2 s
+ * at most), and stop the threads. Requests still waiting come back with STATUS_CLOSED or
+ * STATUS_UNCERTAIN. Blocks. */
 void node_close(struct node *node);
 
 /* For a node that was offered a place in a cluster: the API addresses of its members, separated by

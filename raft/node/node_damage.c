@@ -1,4 +1,5 @@
-/* Keeps the files up to date that a node needs after its disk was damaged: the current members in
+/* A node's part in repairs (raft/repair): it writes the marks, reports a finished repair, and keeps
+ * the files up to date that it needs after its disk was damaged. Those are the current members in
  * its identity, its doubt, and how far it has seen the others. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,8 +14,56 @@
 #include "storage/schema/feature.h"
 
 #define SAVE_MS 1000U /* Between two saves of the sightings. */
+/* A read error may be temporary, and the member may have no other donor. */
+#define READ_ERROR_PAUSE_MS 60000U
+
+/* --- Marks --- */
+
+enum data_part node_exit_part(enum node_exit why)
+{
+    if (why == NODE_EXIT_DAMAGED_STATE) {
+        return DATA_PART_STATE;
+    }
+    return why == NODE_EXIT_DAMAGED_LOG ? DATA_PART_LOG : DATA_PART_NONE;
+}
+
+static unsigned stored_level(struct node *node)
+{
+    struct identity_cluster *cluster = memory_new(sizeof *cluster); /* Large for a stack. */
+    unsigned level;
+
+    identity_stored_cluster(node->directory, cluster);
+    level = cluster->level;
+    free(cluster);
+    return level;
+}
+
+/* Release 0.5.0 would ignore the mark "diverged", and can return below feature level 6. */
+enum node_exit node_mark_exit(struct node *node, enum node_exit why, const struct error *error)
+{
+    const char *name = IDENTITY_DAMAGED;
+    enum data_part part = node_exit_part(why);
+    struct error failure;
+
+    if (why == NODE_EXIT_DIFFERS && stored_level(node) < FEATURE_LEVEL_REPAIR) {
+        why = NODE_EXIT_DAMAGED;
+    } else if (why == NODE_EXIT_DIFFERS || why == NODE_EXIT_DIVERGED) {
+        name = IDENTITY_DIVERGED;
+        part = why == NODE_EXIT_DIFFERS ? DATA_PART_STATE : DATA_PART_NONE;
+    } else if (error->status != STATUS_CORRUPT) {
+        return why;
+    }
+    if (identity_write_mark(node->data_directory, name, error->text, part, &failure) != STATUS_OK) {
+        log_error("node", "could not mark the data directory: %s", failure.text);
+        return why == NODE_EXIT_DIFFERS ? NODE_EXIT_DIVERGED : why; /* It must not restart. */
+    }
+    return why;
+}
 
 /* --- Sightings --- */
+
+/* The file has pairs of an id and an index. From feature level 6 on, the id 0 follows them, with
+ * the index and the term of this node's own kept entry. */
 
 static char *sightings_path(const struct node *node)
 {
@@ -33,10 +82,16 @@ static void load_sightings(const struct node *node, struct sightings *sightings)
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         log_warn("raft", "could not read how far the other members were: %s", error.text);
     }
-    for (; reader.rest.size >= 2 * sizeof(uint64_t) && sightings->n < LIMIT_KNOWN_MEMBERS;
-         sightings->n++) {
-        sightings->list[sightings->n].id = wire_get_u64(&reader);
-        sightings->list[sightings->n].index = wire_get_u64(&reader);
+    while (reader.rest.size >= 2 * sizeof(uint64_t)) {
+        const uint64_t id = wire_get_u64(&reader);
+        const uint64_t index = wire_get_u64(&reader);
+
+        if (id == 0) {
+            sightings->kept = (struct seam_entry){.index = index, .term = wire_get_u64(&reader)};
+        } else if (sightings->n < LIMIT_KNOWN_MEMBERS) {
+            sightings->list[sightings->n].id = id;
+            sightings->list[sightings->n++].index = index;
+        }
     }
     buffer_close(&record);
     free(path);
@@ -51,6 +106,11 @@ static enum status save_sightings(struct node *node, struct error *error)
     for (unsigned i = 0; i < node->sightings.n; i++) {
         wire_put_u64(&record, node->sightings.list[i].id);
         wire_put_u64(&record, node->sightings.list[i].index);
+    }
+    if (node->sightings.kept.term != 0) {
+        wire_put_u64(&record, 0);
+        wire_put_u64(&record, node->sightings.kept.index);
+        wire_put_u64(&record, node->sightings.kept.term);
     }
     CHECK(pthread_mutex_unlock(&node->status_mutex) == 0);
     if (record.size > 0 &&
@@ -70,11 +130,26 @@ static enum status save_sightings(struct node *node, struct error *error)
 
 /* --- Doubt --- */
 
+enum status node_load_notes(struct node *node, struct error *error)
+{
+    load_sightings(node, &node->old_sightings);
+    return identity_load_mark(node->data_directory, IDENTITY_DOUBT, &node->doubt_mark, error);
+}
+
+/* Opening the log may have begun a doubt. */
 void node_load_doubt(const struct node *node, struct doubt_start *start)
 {
-    start->is_enabled = identity_cluster_knows_damage(&node->remembered);
-    (void)identity_read_mark(node->data_directory, IDENTITY_DOUBT, start->reason); /* Or "". */
-    load_sightings(node, &start->sightings);
+    start->level = identity_cluster_knows_damage(&node->remembered) ? node->remembered.level : 0;
+    if (!identity_read_mark(node->data_directory, IDENTITY_DOUBT, start->reason)) {
+        memcpy(start->reason, node->doubt_mark.reason, sizeof start->reason); /* Or "". */
+    }
+    start->is_refilling = node->doubt_mark.part == DATA_PART_LOG;
+    start->sightings = node->old_sightings;
+    for (unsigned i = 0; i < node->remembered.n_members; i++) {
+        if (node->remembered.members[i].role == NODE_ROLE_VOTER) {
+            start->voters.ids[start->voters.n++] = node->remembered.members[i].member.id;
+        }
+    }
 }
 
 void node_store_doubt(void *data, const char *reason)
@@ -87,32 +162,126 @@ void node_store_doubt(void *data, const char *reason)
     }
 }
 
+/* Only the disk's word that it is gone counts, and no error. */
+static bool was_doubt_deleted(const struct node *node)
+{
+    struct data_mark mark;
+
+    return identity_load_mark(node->data_directory, IDENTITY_DOUBT, &mark, NULL) == STATUS_OK &&
+           !mark.is_set;
+}
+
+/* --- Repairs --- */
+
+const char *node_damage(const struct node *node)
+{
+    const struct data_mark *damage = &node->options.repair.damage;
+
+    return damage->is_set && !atomic_load(&node->has_forgotten_damage) ? damage->reason : NULL;
+}
+
+bool node_repairs_state(const struct node *node)
+{
+    return node->options.repair.is_unfinished &&
+           node->options.repair.damage.part == DATA_PART_STATE;
+}
+
+static void on_reported(struct message *message)
+{
+    struct node *node = CONTAINER_OF(message, struct node, repair_report.base.message);
+
+    node->is_reporting = false;
+    atomic_store(&node->has_reported, node->repair_report.base.status == STATUS_OK);
+}
+
+/* The damaged state may have written wrong rows to the mirror, which this has copied again. */
+static void report_repair(struct node *node)
+{
+    struct operation operation = {.kind = OPERATION_MEMBER_DAMAGED,
+                                  .member = {.id = node->identity.id}};
+    const struct command command = {.n_operations = 1, .operations = &operation};
+    struct submission *submission = &node->repair_report;
+
+    if (!node_repairs_state(node) || node->next.causes != 0 || node->is_leaving ||
+        node->is_reporting || atomic_load(&node->has_reported)) {
+        return;
+    }
+    buffer_close(&submission->command);
+    buffer_close(&submission->result);
+    *submission = (struct submission){.base = {.message.deliver = on_reported, .home = &node->home},
+                                      .feature_level = command_feature_level(&command)};
+    command_encode(&command, &submission->command);
+    node->is_reporting = node_submit(node, submission) == STATUS_OK;
+}
+
+static void describe_progress(void *data, struct plan_progress *progress)
+{
+    struct node *node = data;
+    struct node_status *status = memory_new(sizeof *status); /* Large for a stack. */
+
+    node_status(node, status);
+    progress->is_whole = status->causes == 0 && !status->trouble.is_in_doubt &&
+                         !atomic_load(&node->has_postponed) && !atomic_load(&node->has_exited) &&
+                         (!node_repairs_state(node) || atomic_load(&node->has_reported));
+    progress->is_arriving = status->receiving.total_bytes > 0;
+    free(status);
+}
+
+static void forget_damage(void *data)
+{
+    atomic_store(&((struct node *)data)->has_forgotten_damage, true);
+}
+
+/* The images thread calls it at most once, because it makes no snapshot afterwards. */
+void node_postpone_damage(void *data, const char *what)
+{
+    struct node *node = data;
+
+    (void)error_set(&node->postponed, STATUS_CORRUPT, "the state is damaged: %s", what); /* Kept. */
+    atomic_store(&node->has_postponed, true);
+}
+
+enum status node_open_repair(struct node *node, struct error *error)
+{
+    const struct old_data_options options = {
+        .directory = node->data_directory,
+        .free_disk_floor_bytes = node->options.free_disk_floor_bytes,
+        .data = node,
+        .describe = describe_progress,
+        .on_gone = forget_damage,
+    };
+
+    if (node->options.snapshot_fault == SNAPSHOT_FAULT_DAMAGE) {
+        image_spools_refuse(
+            node->storage.spools, UINT64_MAX,
+            &(struct error){.status = STATUS_CORRUPT, .text = "its state is damaged"});
+        node_postpone_damage(node, "one of its pages has crashed a snapshot");
+    } else if (node->options.snapshot_fault == SNAPSHOT_FAULT_READ_ERROR) {
+        image_spools_refuse(
+            node->storage.spools, READ_ERROR_PAUSE_MS,
+            &(struct error){.status = STATUS_IO, .text = "its last snapshot met a read error"});
+    }
+    return node_damage(node) == NULL ? STATUS_OK : old_data_open(&options, &node->old_data, error);
+}
+
 void node_watch_damage(struct node *node)
 {
     struct doubt *doubt = agreement_doubt(node->agreement);
-    char reason[ERROR_MAX_TEXT];
 
     if (node->next.feature_level >= FEATURE_LEVEL_DAMAGE) {
         disk_record_reach(node->disk);
     }
-    if (node->next.trouble.is_in_doubt &&
-        !identity_read_mark(node->data_directory, IDENTITY_DOUBT, reason)) {
+    if (node->next.trouble.is_in_doubt && was_doubt_deleted(node)) {
         doubt_give_up(doubt);
     }
+    if (atomic_load(&node->has_postponed)) {
+        agreement_postpone_damage(node->agreement, node->postponed.text);
+    }
+    report_repair(node);
     doubt_set_damage(doubt, node_damage(node));
     CHECK(pthread_mutex_lock(&node->status_mutex) == 0);
     doubt_sightings(doubt, &node->sightings);
     CHECK(pthread_mutex_unlock(&node->status_mutex) == 0);
-}
-
-const char *node_damage(const struct node *node)
-{
-    return atomic_load(&node->has_forgotten_damage) ? NULL : node->options.damage;
-}
-
-void node_forget_damage(struct node *node)
-{
-    atomic_store(&node->has_forgotten_damage, true);
 }
 
 /* --- The current members --- */
@@ -156,7 +325,10 @@ static enum status save_cluster(struct node *node, struct error *error)
     enum status saved = STATUS_OK;
 
     node_status(node, status);
-    if (status->feature_level >= FEATURE_LEVEL_DAMAGE && describe_cluster(status, cluster)) {
+    /* During a repair, the state or the log passes through the cluster's past. */
+    if (status->feature_level >= FEATURE_LEVEL_DAMAGE &&
+        status->feature_level >= node->remembered.level && !status->trouble.is_repairing &&
+        (status->causes & NODE_CAUSE_DAMAGED) == 0 && describe_cluster(status, cluster)) {
         saved = identity_store_cluster(node->directory, cluster, error);
     }
     free(status);

@@ -4,7 +4,6 @@
 #include <inttypes.h>
 
 #include "base/os/log.h"
-#include "raft/model/damage.h"
 #include "raft/model/initial_cluster.h"
 
 const struct identity *node_current_identity(const struct node *node)
@@ -49,13 +48,6 @@ static bool on_offer(struct node *node, const struct frame *request, struct chan
     }
     answer.join_answer.reason = joining_judge(own, node->options.joins && node->forming == NULL,
                                               offer, node_wall_ms(), &next, &error);
-    if (answer.join_answer.reason == MEMBER_REASON_NONE && node->options.only_cluster != NULL &&
-        !slice_equals_string(offer->cluster_id, node->options.only_cluster)) {
-        answer.join_answer.reason = MEMBER_REASON_OTHER_CLUSTER;
-        (void)error_set(&error, STATUS_MISMATCH, /* Sent below. */
-                        "the node is repairing itself, and joins only its cluster %s",
-                        node->options.only_cluster);
-    }
     if (answer.join_answer.reason == MEMBER_REASON_NONE && own->stage == IDENTITY_EMPTY) {
         if (take_authority(node, request, channel, &error) != STATUS_OK ||
             identity_store(node->directory, &next, &error) != STATUS_OK) {
@@ -192,7 +184,12 @@ static enum status take_part_again(struct node *node, struct error *error)
     if (status == STATUS_MISMATCH) {
         status = error->status = STATUS_CORRUPT;
     }
-    return status == STATUS_CORRUPT ? error_prefix(error, DAMAGE_OF_LOG) : status;
+    if (status != STATUS_CORRUPT) {
+        return status;
+    }
+    return error_prefix(
+        error, "the %s is unusable",
+        node->seam != NULL && seam_damaged_part(node->seam) == DATA_PART_STATE ? "state" : "log");
 }
 
 enum status node_begin(struct node *node, struct error *error)

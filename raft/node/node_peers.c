@@ -130,7 +130,7 @@ static void on_bulk_connection(void *data, uint64_t peer, struct tls_socket *soc
 {
     struct node *node = data;
 
-    if (node->transfer == NULL) {
+    if (node->transfer == NULL || !agreement_allows_peer(node->agreement, peer, false)) {
         tls_socket_close(socket); /* The peer tries again. */
         return;
     }

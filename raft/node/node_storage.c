@@ -46,6 +46,7 @@ static enum status open_spools(struct node_storage *storage, struct error *error
         .bytes_per_second = storage->options.settings->transfer_rate,
         .data = storage->options.data,
         .is_urgent = storage->options.is_urgent,
+        .on_damage = storage->options.on_snapshot_damage,
     };
     enum status status = image_spools_open(&options, &storage->spools, error);
 
@@ -60,7 +61,9 @@ static enum status open_store(struct node_storage *storage, const struct store_o
     enum status status = store_open(options, &storage->store, error);
     bool was_scrubbed;
 
-    return status == STATUS_OK && storage->options.settings->scrub_interval_s > 0
+    /* After a fault in a snapshot, the scrub would only meet the same page. */
+    return status == STATUS_OK && storage->options.settings->scrub_interval_s > 0 &&
+                   storage->options.settings->snapshot_fault == SNAPSHOT_FAULT_NONE
                ? scrub_if_small(storage->store, &was_scrubbed, error)
                : status;
 }

@@ -27,6 +27,7 @@ struct node_storage_options {
     void (*on_done)(void *data, struct applied *work);
     void (*on_failure)(void *data, const struct error *error);
     /* As in struct image_spools_options. */
+    void (*on_snapshot_damage)(void *data, const char *what); /* Its on_damage. */
     bool (*is_urgent)(void *data);
     /* As in struct archiver_options. */
     bool (*identify)(void *data, char cluster_id[NAMES_CLUSTER_BYTES + 1], uint64_t *node_id);

@@ -15,6 +15,7 @@
 
 struct watched {
     char *path;
+    unsigned number;
     int fd;
     bool has_links; /* Its file system counts them. */
 };
@@ -42,8 +43,10 @@ struct presence *presence_open(const char *const paths[])
             log_warn("node", "could not watch \"{path}%s\": %s", paths[i], strerror(errno));
             continue;
         }
-        opened->files[opened->n++] = (struct watched){
-            .path = memory_copy_string(paths[i]), .fd = fd, .has_links = has_links(fd)};
+        opened->files[opened->n++] = (struct watched){.path = memory_copy_string(paths[i]),
+                                                      .number = i,
+                                                      .fd = fd,
+                                                      .has_links = has_links(fd)};
     }
     return opened;
 }
@@ -56,10 +59,11 @@ static bool is_gone(const struct watched *file)
            (file->has_links && !has_links(file->fd));
 }
 
-enum status presence_check(const struct presence *presence, struct error *error)
+enum status presence_check(const struct presence *presence, unsigned *number, struct error *error)
 {
     for (unsigned i = 0; i < presence->n; i++) {
         if (is_gone(&presence->files[i])) {
+            *number = presence->files[i].number;
             return error_set(error, STATUS_NOT_FOUND,
                              "\"%s\" was removed while this node was running, so data that the "
                              "node has acknowledged is lost: if the data directory was moved, move "

@@ -13,8 +13,10 @@ struct presence;
  * One that cannot be opened is not watched. */
 struct presence *presence_open(const char *const paths[]);
 
-/* STATUS_NOT_FOUND: one was removed, or is another file now; with what to do. */
-MUST_USE enum status presence_check(const struct presence *presence, struct error *error);
+/* STATUS_NOT_FOUND: one was removed, or is another file now; with what to do. *@number is its place
+ * in the list. */
+MUST_USE enum status presence_check(const struct presence *presence, unsigned *number,
+                                    struct error *error);
 
 void presence_close(struct presence *presence); /* Accepts NULL. */
 

@@ -83,11 +83,13 @@ static unsigned authority_periods(const struct watcher *watcher)
 static void look_at_files(struct watcher *watcher)
 {
     struct error error;
+    unsigned number;
 
-    if (watcher->presence != NULL && presence_check(watcher->presence, &error) != STATUS_OK) {
+    if (watcher->presence != NULL &&
+        presence_check(watcher->presence, &number, &error) != STATUS_OK) {
         presence_close(watcher->presence);
         watcher->presence = NULL;
-        watcher->options.on_lost_files(watcher->options.data, &error);
+        watcher->options.on_lost_files(watcher->options.data, number, &error);
     }
 }
 

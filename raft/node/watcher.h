@@ -33,7 +33,7 @@ struct watcher_options {
     /* From the thread, at each look. */
     void (*on_look)(void *data);
     /* One of them is gone, so the node must end. From the thread, once. */
-    void (*on_lost_files)(void *data, const struct error *error);
+    void (*on_lost_files)(void *data, unsigned file, const struct error *error);
 };
 
 /* Looks once before it returns. STATUS_IO. */

@@ -30,8 +30,15 @@ static bool is_in_leader_zone(const struct handover *handover, uint64_t id)
            leader_zones_include(handover->options.leader_zones, row->zone);
 }
 
-/* The voter with the longest log among those that were heard of late, and, if @only_fit, are
- * neither drained nor about to lose their vote. A preferred zone only breaks a tie. */
+/* It is neither drained, damaged, in doubt, nor about to lose its vote. */
+static bool may_lead(const struct handover *handover, const struct roster_peer *peer)
+{
+    return membership_may_lead(handover->options.table, peer->id) && !peer->has_postponed &&
+           !peer->is_in_doubt && !peer->has_diverged;
+}
+
+/* The voter with the longest log among those that were heard of late, and, if @only_fit, may lead.
+ * A preferred zone only breaks a tie. */
 static uint64_t best_successor(const struct handover *handover, bool only_fit, uint64_t now_ms)
 {
     uint64_t best = 0;
@@ -42,8 +49,7 @@ static uint64_t best_successor(const struct handover *handover, bool only_fit, u
         uint64_t index = seam_match_index(handover->options.seam, peer->id);
 
         if (peer->role == NODE_ROLE_VOTER && roster_is_fresh(peer, ROSTER_FRESH_MS, now_ms) &&
-            !peer->status.needs_state &&
-            (!only_fit || membership_may_lead(handover->options.table, peer->id)) &&
+            !peer->status.needs_state && (!only_fit || may_lead(handover, peer)) &&
             (best == 0 || index > best_index ||
              (index == best_index && is_in_leader_zone(handover, peer->id)))) {
             best = peer->id;
@@ -97,7 +103,7 @@ static bool is_stuck(struct handover *handover, struct roster_peer *peer, uint64
 
     if (peer->match_term != view->term || peer->match_index != index ||
         index >= view->commit_index || peer->role != NODE_ROLE_VOTER || peer->status.needs_state ||
-        !roster_is_fresh(peer, ROSTER_FRESH_MS, now_ms)) {
+        peer->has_diverged || !roster_is_fresh(peer, ROSTER_FRESH_MS, now_ms)) {
         peer->match_term = view->term;
         peer->match_index = index;
         peer->match_ms = now_ms;
@@ -146,8 +152,7 @@ static bool is_fit_for_zone(const struct handover *handover, const struct roster
                             uint64_t now_ms)
 {
     return peer->role == NODE_ROLE_VOTER && is_in_leader_zone(handover, peer->id) &&
-           membership_may_lead(handover->options.table, peer->id) &&
-           roster_is_fresh(peer, ROSTER_FRESH_MS, now_ms) &&
+           may_lead(handover, peer) && roster_is_fresh(peer, ROSTER_FRESH_MS, now_ms) &&
            roster_unreached_ms(handover->options.roster, peer, now_ms) == 0 &&
            !peer->status.needs_state && !peer->status.short_of_disk &&
            peer->lag_ms < LAG_CURRENT_MS;

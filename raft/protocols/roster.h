@@ -41,8 +41,10 @@ struct roster_peer {
     struct journal_need journal_need;
     uint64_t needed_state_ms; /* When it last said that it needs state; 0: never. */
     bool state_differs;       /* The log says so. */
-    bool is_in_doubt;         /* It said so last (doubt.h). */
-    bool has_departed;        /* A temporary member that has said that it stops. */
+    bool is_in_doubt;         /* These three as in struct member_trouble (doubt.h). */
+    bool has_postponed;
+    bool has_diverged;
+    bool has_departed; /* A temporary member that has said that it stops. */
 
     /* Of the leader of match_term: where its log is known to agree, and since when. */
     uint64_t match_term;

@@ -3,7 +3,6 @@
 #include <inttypes.h>
 
 #include "base/os/log.h"
-#include "raft/model/damage.h"
 #include "raft/model/member_name.h"
 
 #define TELL_PERIOD_MS 1000u
@@ -57,8 +56,9 @@ static void end_wrong(struct state_check *check, const struct comparison_verdict
     struct error error;
 
     error_set(&error, STATUS_CORRUPT,
-              DAMAGE_DIFFERENCE ": at index %" PRIu64 " its hash is %016" PRIx64 "%016" PRIx64
-                                ", but %u of %u voters have %016" PRIx64 "%016" PRIx64,
+              "the state of this node differs from the cluster's: at index %" PRIu64
+              " its hash is %016" PRIx64 "%016" PRIx64 ", but %u of %u voters have %016" PRIx64
+              "%016" PRIx64,
               verdict->wrong_index, verdict->hash[1], verdict->hash[0], verdict->n_others, n_voters,
               verdict->others[1], verdict->others[0]);
     check->options.on_wrong(check->options.data, &error);

@@ -129,7 +129,7 @@ static enum status look_at_received(const struct identity_directory *directory,
     enum status status = STATUS_OK;
 
     facts->has_received = false;
-    if (!facts->is_rebased) {
+    if (!facts->is_rebased && !facts->has_diverged) { /* It could be of the other history. */
         status = received_look(identity_received_directory(directory),
                                identity_state_directory(directory), &facts->has_received,
                                &facts->state, error);
@@ -204,11 +204,13 @@ static enum status open_member(const char *path, const char *command,
                                struct identity_directory **directory, struct offline_facts *facts,
                                struct error *error)
 {
+    char reason[ERROR_MAX_TEXT];
     enum status status;
 
     if (access(path, F_OK) != 0) {
         return files_error("open", path, error);
     }
+    facts->has_diverged = identity_read_mark(path, IDENTITY_DIVERGED, reason);
     status = identity_open_offline(path, command, directory, &facts->identity, &facts->unfinished,
                                    error);
     if (status == STATUS_OK && facts->identity.stage != IDENTITY_MEMBER) {

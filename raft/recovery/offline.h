@@ -23,6 +23,7 @@ struct offline_facts {
     bool has_received; /* A newer state of another member, which its next start had taken. */
     bool was_scrubbed; /* The state is small enough, and intact (storage/kv/scrub/scrub.h). */
     bool is_in_doubt;  /* The log may lack entries that the node has acknowledged. */
+    bool has_diverged; /* A majority of its cluster has another history or state. */
     struct machine_position state; /* As it is on disk: all of it was committed. */
     uint64_t last_index;           /* Of the log; what is behind the state may be uncommitted. */
     uint64_t last_term;            /* Of the last entry: who has the highest has the newest log. */
@@ -51,7 +52,7 @@ struct offline_made {
     bool was_shared;          /* Restored from what all nodes archived to one repository. */
     bool was_continued;       /* Restored from an existing copy, ... */
     uint64_t steps;           /* ... and with so many steps. */
-    bool is_unchecked;        /* Recovered from a state that is too large to scrub first. */
+    bool is_unchecked;        /* Made from a state or a copy that is too large to scrub first. */
     struct identity identity; /* Of its only member. */
     uint64_t old_revision;    /* The last one of the old cluster that is in it, ... */
     uint64_t time_ms;         /* ... and its time then. */

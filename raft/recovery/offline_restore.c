@@ -67,10 +67,10 @@ static enum status refuse_copy(struct error *error)
 
 static bool is_nobodys(const char *name)
 {
-    return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || strcmp(name, "lock") == 0 ||
-           strcmp(name, "exit-reports") == 0 ||             /* daemon/sentry/exit_file.h */
-           strcmp(name, IDENTITY_UNFINISHED ".new") == 0 || /* A kill while it was marked. */
-           strcmp(name, "lost+found") == 0;                 /* An empty file system has that. */
+    const struct data_entry *entry = data_directory_find(name);
+
+    return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
+           (entry != NULL && (entry->flags & DATA_IGNORED) != 0);
 }
 
 static enum status refuse_unless_empty(const char *path, struct error *error)
@@ -200,12 +200,16 @@ static enum status find_rebased(struct restoring *restoring, bool *is_rebased, s
     char cluster_id[REBASE_CLUSTER_BYTES + 1] = "";
     char goal[STATE_COPY_GOAL_BYTES];
     struct machine_position position;
+    struct store_statistics statistics;
     struct store *store;
     enum status status = store_open(&options, &store, error);
+    bool is_large;
 
     if (status != STATUS_OK) {
         return status;
     }
+    is_large = store_statistics(store, &statistics, NULL) != STATUS_OK ||
+               statistics.file_bytes > SCRUB_SMALL_BYTES;
     status = rebase_cluster_id(store, cluster_id, error);
     if (status == STATUS_OK) {
         status = machine_position(store, &position, error);
@@ -218,6 +222,7 @@ static enum status find_rebased(struct restoring *restoring, bool *is_rebased, s
     describe_goal(restoring, goal);
     if (!restoring->options->prepares && strcmp(goal, restoring->copy.goal) == 0) {
         offline_take_rebased(&position, cluster_id, restoring->made);
+        restoring->made->is_unchecked = restoring->copy.is_prepared && is_large;
         *is_rebased = true;
         return STATUS_OK;
     }
@@ -274,17 +279,18 @@ static enum status build_beside(struct restoring *restoring, struct error *error
     return status == STATUS_OK ? files_replace(path, restoring->copy_path, error) : status;
 }
 
-static enum status scrub_small_copy(const char *path, struct error *error)
+static enum status scrub_small_copy(const struct restoring *restoring, struct error *error)
 {
-    const struct store_options options = {.directory = path};
+    const struct store_options options = {.directory = restoring->copy_path};
     struct store *store;
-    bool was_scrubbed;
+    bool was_scrubbed = false;
     enum status status = store_open(&options, &store, error);
 
     if (status == STATUS_OK) {
         status = scrub_if_small(store, &was_scrubbed, error);
         store_close(store);
     }
+    restoring->made->is_unchecked = !was_scrubbed;
     return status;
 }
 
@@ -294,7 +300,7 @@ static enum status scrub_copy(const struct restoring *restoring, struct error *e
     const struct offline_restore *options = restoring->options;
 
     return options->prepares ? state_copy_scrub(restoring->copy_path, options->scrub_ms, error)
-                             : scrub_small_copy(restoring->copy_path, error);
+                             : scrub_small_copy(restoring, error);
 }
 
 static enum status build_anew(struct restoring *restoring, struct error *error)
@@ -302,6 +308,7 @@ static enum status build_anew(struct restoring *restoring, struct error *error)
     const enum status status = state_copy_forget(restoring->copy_path, error);
 
     restoring->made->was_continued = false;
+    restoring->made->is_unchecked = false;
     return status == STATUS_OK ? restore_run(restoring->archive, restoring->copy_path, error)
                                : status;
 }
@@ -482,6 +489,7 @@ enum status offline_restore(const struct offline_restore *options, struct offlin
     enum status status = options->prepares ? STATUS_OK : kernel_aio_check(error);
 
     made->was_shared = false;
+    made->is_unchecked = false;
     made->was_continued = false;
     if (status == STATUS_OK) {
         status = open_source(&restoring, error);

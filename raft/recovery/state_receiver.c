@@ -565,7 +565,7 @@ static void watch_donors(struct state_receiver *receiver)
                             now_ms(receiver))) {
         log_warn("state",
                  "no member can send the state: none that has executed index {index}%" PRIu64
-                 " is connected to this node in both directions",
+                 " is connected to this node in both directions; start the other nodes",
                  receiver->wanted_index);
     }
 }

@@ -138,6 +138,7 @@ static void on_ask(struct guest *guest, const struct frame_state_ask *ask)
         .message.deliver = on_image,
         .home = sender->options.home,
         .min_index = ask->min_index > held_after ? ask->min_index : held_after,
+        .is_for_member = true,
     };
     memcpy(request->cluster_id, sender->options.cluster_id, sizeof request->cluster_id);
     if (!sender->options.has_executed(sender->options.data, ask->min_index)) {

@@ -140,7 +140,12 @@ static int on_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
         loaded_release(*snapshot, *entries, *n_entries);
         return RAFT_CORRUPT;
     }
-    if (loaded_sole_voter(*snapshot, *entries, *n_entries) == seam->options.self) {
+    seam->lacks_own_state =
+        seam->options.may_lack_state && snapshot_index > seam->options.state_applied_index;
+    if (seam_is_repairing(seam)) {
+        /* A sole voter would lead before raft_start() returns. Under this id, it is no member. */
+        seam->raft.id = ~seam->options.self;
+    } else if (loaded_sole_voter(*snapshot, *entries, *n_entries) == seam->options.self) {
         rv = begin_term(seam, term, voted_for);
         if (rv != 0) {
             loaded_release(*snapshot, *entries, *n_entries);
@@ -433,11 +438,18 @@ static int on_snapshot_get(struct raft_io *io, struct raft_io_snapshot_get *requ
 
 /* --- All --- */
 
+/* A log that is being filled passes through old configurations, in which this node may be alone. */
+static bool would_elect_itself(const struct seam *seam)
+{
+    return seam_is_repairing(seam) &&
+           configuration_sole_voter(&seam->raft.configuration) == seam->options.self;
+}
+
 static void on_tick(struct raft_io *io)
 {
     struct seam *seam = seam_of(io);
 
-    if (!seam->failed) {
+    if (!seam->failed && !would_elect_itself(seam)) {
         seam_hasten_first_election(seam);
         seam_ask_before_standing(seam);
         seam->tick(io);

@@ -616,7 +616,7 @@ static enum status check_known(const struct machine *machine, const struct execu
         (known->term == entry->term && known->checksum == entry->checksum)) {
         return STATUS_OK;
     }
-    return error_set(error, STATUS_CORRUPT,
+    return error_set(error, STATUS_MISMATCH,
                      "entry %llu of term %llu differs from the entry of term %llu that was "
                      "executed at this index",
                      (unsigned long long)entry->index, (unsigned long long)entry->term,
@@ -730,6 +730,12 @@ void machine_set_stored(struct machine *machine, uint64_t stored)
         machine->stored = stored;
         machine->has_news = true;
     }
+}
+
+void machine_forget_stored(struct machine *machine)
+{
+    machine->has_news = machine->has_news || machine->stored != 0;
+    machine->stored = 0;
 }
 
 uint64_t machine_applied_index(const struct machine *machine)

@@ -44,8 +44,8 @@ void machine_watch_workers(struct machine *machine, worker_lost_cb on_lost, void
  * was executed before.
  *
  * Any failure must stop the process before anything is acknowledged: STATUS_CORRUPT (the entry or a
- * record is damaged, or a skipped entry differs from what was executed), STATUS_UNSUPPORTED (an
- * entry of a later program), STATUS_DISK_FULL, STATUS_IO. */
+ * record is damaged), STATUS_MISMATCH (a skipped entry differs from what was executed),
+ * STATUS_UNSUPPORTED (an entry of a later program), STATUS_DISK_FULL, STATUS_IO. */
 MUST_USE enum status machine_execute(struct machine *machine, uint64_t index, uint64_t term,
                                      struct slice entry, machine_result_cb on_result, void *data,
                                      struct error *error);
@@ -57,6 +57,9 @@ MUST_USE enum status machine_skip_to(struct machine *machine, uint64_t index, ui
 /* The highest index known to be in this node's own log on disk ("stored"); kept with the next
  * machine_freeze(). Never goes back. */
 void machine_set_stored(struct machine *machine, uint64_t stored);
+
+/* The log was set aside, so "stored" begins at 0 again. */
+void machine_forget_stored(struct machine *machine);
 
 /* Indexes as of now, committed or not. */
 uint64_t machine_applied_index(const struct machine *machine);

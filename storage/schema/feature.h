@@ -85,9 +85,14 @@
  * Level 5 brought:
  *
  * - a checksum, the level and the current members in a node's identity (raft/model/identity.h)
- * - nodes that may have lost acknowledged entries do not vote (raft/protocols/doubt.h)
- * - a damaged node replaces itself, and the state counts that (raft/recovery/set_aside.h)
+ * - nodes that may have lost acknowledged entries do not vote (raft/repair/doubt.h)
+ * - the state counts the repairs of damaged states (nouns/member.c)
  * - child tasks (tasks/steps/children.h), and more records of steps in a task
+ *
+ * Level 6 brought:
+ *
+ * - a damaged node keeps its id, and fetches the damaged part again (raft/repair/README.md)
+ * - members compare their committed histories, and the minority stops (raft/repair/fork.h)
  *
  * Levels 1 to 5 are released and never change. */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
@@ -97,7 +102,7 @@
 
 /* What this program knows. */
 #ifndef FEATURE_LEVEL
-#define FEATURE_LEVEL 5
+#define FEATURE_LEVEL 6
 #endif
 
 /* Of a new cluster, until all have said what they know. */
@@ -249,7 +254,7 @@
 #define FEATURE_LEVEL_LARGE_POLLS 4
 #define FEATURE_SMALL_POLL_TASKS  32u
 
-/* The first at which nodes know doubt, and repair themselves after damage. */
+/* The first at which nodes know doubt. */
 #define FEATURE_LEVEL_DAMAGE 5
 
 /* The first whose archive links a restored cluster to the old one. */
@@ -261,6 +266,9 @@
 /* The first at which a task has more than FEATURE_FEW_STEPS records. */
 #define FEATURE_LEVEL_MANY_STEPS 5
 #define FEATURE_FEW_STEPS        2000U
+
+/* The first at which nodes repair themselves after damage, and find forks. */
+#define FEATURE_LEVEL_REPAIR 6
 
 /* What the programs of the first level take at most: limits.h has what the later ones take. */
 #define FEATURE_FIRST_ITEM_BYTES (1u << 20)

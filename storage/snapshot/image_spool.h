@@ -31,6 +31,9 @@ struct image_spools_options {
     void *data;
     /* The thread of the images: that rate is not to be kept for now. May be NULL. */
     bool (*is_urgent)(void *data);
+    /* The thread of the images: a snapshot for a member has met damage. The store's on_damage() is
+     * not called for that, and no further snapshot is made. NULL: it is damage like any other. */
+    void (*on_damage)(void *data, const char *what);
     /* The thread of the images: write the image that is called @source to @fd, from its beginning
      * on, and give up soon after @is_canceled(@cancel_data) says so. NULL: there are no others than
      * of the state. */
@@ -44,6 +47,10 @@ MUST_USE enum status image_spools_open(const struct image_spools_options *option
 /* Requests that wait come back with STATUS_CLOSED. Waits for a few MiB of an export at most.
  * An image that is in use stays valid until image_spool_release(). */
 void image_spools_close(struct image_spools *spools); /* Accepts NULL. */
+
+/* Refuse new snapshots for @ms, without reading the state; UINT64_MAX: from now on. @why is the
+ * error that their requests get. */
+void image_spools_refuse(struct image_spools *spools, uint64_t ms, const struct error *why);
 
 /* With NUL. */
 #define IMAGE_SOURCE_BYTES 640
@@ -59,6 +66,7 @@ struct image_spool_request {
     char source[IMAGE_SOURCE_BYTES];          /* For fetch(). Or "" or an export: of the state ... */
     char cluster_id[IMAGE_CLUSTER_BYTES + 1]; /* ... of this cluster, ... */
     uint64_t min_index; /* ... of this index, which this node has executed, or a later one. */
+    bool is_for_member; /* For a state transfer. */
     /* Filled in: STATUS_OK and @spool, a reference that the caller gives back; or why not, with the
      * story in @error. STATUS_DISK_FULL: there is no room. STATUS_BUSY: too many images are in use,
      * or too many requests wait. STATUS_CANCELED, STATUS_CLOSED, STATUS_IO, STATUS_CORRUPT; those

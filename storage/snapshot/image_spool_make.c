@@ -179,6 +179,49 @@ static enum status export_state(struct image_spools *spools, struct image_spool 
     return STATUS_OK;
 }
 
+void image_spools_refuse(struct image_spools *spools, uint64_t ms, const struct error *why)
+{
+    image_spools_lock(spools);
+    spools->refused_until_ms = ms == UINT64_MAX ? ms : clock_ms() + ms;
+    spools->refusal = *why;
+    image_spools_unlock(spools);
+}
+
+static enum status check_refusal(struct image_spools *spools, struct error *error)
+{
+    enum status status = STATUS_OK;
+
+    image_spools_lock(spools);
+    if (clock_ms() < spools->refused_until_ms) {
+        *error = spools->refusal;
+        status = error->status;
+    }
+    image_spools_unlock(spools);
+    return status;
+}
+
+static enum status export_snapshot(struct image_spools *spools, struct image_spool *spool,
+                                   struct error *error)
+{
+    struct error finding = {.status = STATUS_OK};
+    enum status status = check_refusal(spools, error);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    store_divert_damage(spool->is_for_member && spools->options.on_damage != NULL ? &finding
+                                                                                  : NULL);
+    status = export_state(spools, spool, error);
+    store_divert_damage(NULL);
+    if (finding.status != STATUS_OK) {
+        (void)error_set(error, STATUS_CORRUPT, "its state is damaged"); /* Returned below. */
+        image_spools_refuse(spools, UINT64_MAX, error);
+        spools->options.on_damage(spools->options.data, finding.text);
+        status = STATUS_CORRUPT;
+    }
+    return status;
+}
+
 static enum status make_snapshot(struct image_spools *spools, struct image_spool *spool,
                                  struct error *error)
 {
@@ -197,7 +240,7 @@ static enum status make_snapshot(struct image_spools *spools, struct image_spool
         *error = last->error;
         return error->status;
     }
-    status = export_state(spools, spool, error);
+    status = export_snapshot(spools, spool, error);
     if (status == STATUS_DISK_FULL) {
         now.until_ms = clock_ms() + SHORTAGE_PAUSE * (clock_ms() - began_ms);
         now.error = *error;
@@ -261,6 +304,7 @@ struct image_spool *image_spool_new(struct image_spools *spools,
 
     spool->spools = spools;
     spool->path = make_path(spools);
+    spool->is_for_member = request->is_for_member;
     memcpy(spool->source, request->source, sizeof spool->source);
     memcpy(spool->facts.cluster_id, request->cluster_id, sizeof spool->facts.cluster_id);
     return spool;

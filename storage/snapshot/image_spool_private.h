@@ -21,6 +21,7 @@ struct image_spool {
     uint64_t used_ms; /* The last user came or went. */
     unsigned refs;
     bool is_listed;
+    bool is_for_member;
     atomic_bool is_too_old;
     atomic_uint_least64_t read_bytes; /* By all users together. */
 };
@@ -48,6 +49,8 @@ struct image_spools {
     struct queue dead; /* Their files are to be removed, by the thread: that may take a while. */
     unsigned n_spools; /* All whose files are there. */
     uint64_t next_number;
+    uint64_t refused_until_ms; /* image_spools_refuse() */
+    struct error refusal;
     atomic_bool is_closing;
     bool is_closed; /* The thread has ended. The release of the last image frees this struct. */
     atomic_uint_least64_t progress;

@@ -117,6 +117,15 @@ tests:
       - {expr: *firing, eval_time: 105s, exp_samples: []}
       - {expr: *firing, eval_time: 4m, exp_samples: [{labels: '{alertname="HoldfastDamaged"}', value: 1}]}
 
+  - name: HoldfastDamaged, while the repair is postponed
+    interval: 15s
+    input_series:
+      - {series: 'up{job="holdfast"}', values: '1x40'}
+      - {series: 'holdfast_set_aside{job="holdfast",instance="a"}', values: '0x40'}
+      - {series: 'holdfast_repair_postponed{job="holdfast",instance="a"}', values: '0x7 1x32'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 4m, exp_samples: [{labels: '{alertname="HoldfastDamaged"}', value: 1}]}
+
   - name: HoldfastStartedOver, until a quarter of an hour has passed
     interval: 15s
     input_series:

@@ -190,7 +190,7 @@ static void an_earlier_program_is_not_taken_in(void **state)
     assert_true(cluster_start_node(&f->cluster, JOINER));
     assert_true(process_await(&joiner->process));
     expect_log_soon(joiner,
-                    "the cluster uses feature level 6, but \"n4\" only supports levels up to 5");
+                    "the cluster uses feature level 7, but \"n4\" only supports levels up to 6");
     joiner->daemon = later_program();
     assert_true(cluster_start_node(&f->cluster, JOINER));
     assert_true(cluster_wait_node_ready(&f->cluster, JOINER));

@@ -31,6 +31,9 @@ bool checks_entry(struct node *node, uint64_t index, uint64_t hash)
 {
     struct slot *slot = checks_slot(node->cluster, index);
 
+    if (node->cluster->has_forked) {
+        return false;
+    }
     SIM_EXPECT(node->cluster->sim, slot->entry_hash == 0 || slot->entry_hash == hash,
                "node %u executes something else than others at index %" PRIu64, node->number,
                index);
@@ -113,7 +116,8 @@ void checks_results(struct node *node, uint64_t index, uint64_t hash)
 {
     struct slot *slot = checks_slot(node->cluster, index);
 
-    SIM_EXPECT(node->cluster->sim, slot->results_hash == 0 || slot->results_hash == hash,
+    SIM_EXPECT(node->cluster->sim,
+               slot->results_hash == 0 || slot->results_hash == hash || node->cluster->has_forked,
                "node %u answers otherwise than others at index %" PRIu64, node->number, index);
     slot->results_hash = hash;
 }
@@ -148,8 +152,8 @@ static void check_single_leader(struct node *node, uint64_t term)
         cluster->counts.elections++;
         sim_trace(cluster->sim, "node %u leads term %" PRIu64, node->number, term);
     }
-    SIM_EXPECT(cluster->sim, cluster->leaders[term] == node->id, "two nodes lead term %" PRIu64,
-               term);
+    SIM_EXPECT(cluster->sim, cluster->leaders[term] == node->id || cluster->has_forked,
+               "two nodes lead term %" PRIu64, term);
 }
 
 void checks_view(struct node *node, const struct seam_view *view)

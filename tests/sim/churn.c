@@ -92,7 +92,6 @@ void churn_command(struct cluster *cluster, uint64_t index, const struct operati
         cluster->counts.raised++;
         return;
     }
-    cluster->counts.damaged += operation->kind == OPERATION_MEMBER_DAMAGED ? 1 : 0;
     *event = (struct member_event){.index = index,
                                    .kind = operation->kind,
                                    .id = member->id,
@@ -410,6 +409,24 @@ void cluster_ask_change(struct cluster *cluster, unsigned via, const struct memb
         cluster->churn->answers[strtoul(copy->name + 1, NULL, 10)] = STATUS_BUSY;
     }
     request(node, copy);
+}
+
+bool churn_undrain(struct node *node)
+{
+    const struct churn *churn = node->cluster->churn;
+    struct member_change change = {.kind = MEMBER_CHANGE_UNDRAIN};
+    bool is_drained = false;
+
+    for (size_t i = 0; churn != NULL && i < churn->n_events; i++) {
+        if (churn->events[i].kind == OPERATION_MEMBER_CHANGE && churn->events[i].id == node->id) {
+            is_drained = churn->events[i].is_drained;
+        }
+    }
+    if (is_drained) {
+        name_slot(node->number, &change);
+        cluster_ask_change(node->cluster, node->number, &change);
+    }
+    return is_drained;
 }
 
 const struct member_change *cluster_change(const struct cluster *cluster)

@@ -35,6 +35,9 @@ static void note_acknowledged(struct op *op)
 
     op->fate = OP_ACKNOWLEDGED;
     cluster->counts.acknowledged++;
+    if (cluster->has_forked) {
+        return;
+    }
     SIM_EXPECT(cluster->sim, op->position != 0, "%s", "acknowledged, but not executed");
     SIM_EXPECT(cluster->sim,
                op->result_hash == model_result_hash(buffer_slice(&op->submission.result)),
@@ -275,7 +278,7 @@ static void on_read_answered(struct message *message)
         finish_read(read, false);
         return;
     }
-    SIM_EXPECT(cluster->sim, read->ticket.index >= read->after_index,
+    SIM_EXPECT(cluster->sim, read->ticket.index >= read->after_index || cluster->has_forked,
                "a read on node %u waits for %" PRIu64 " only, but %" PRIu64
                " was acknowledged before it began",
                read->node->number, read->ticket.index, read->after_index);

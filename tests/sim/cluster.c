@@ -32,7 +32,9 @@ void cluster_restart(struct cluster *cluster, unsigned number)
         if (cluster->options.has_upgrades && sim_once_in(cluster->sim, 2)) {
             cluster->nodes[number].feature_level = FEATURE_LEVEL; /* A later program. */
         }
-        node_boot(&cluster->nodes[number], false);
+        if (repairs_prepare(&cluster->nodes[number])) {
+            node_boot(&cluster->nodes[number], false);
+        }
     }
 }
 

@@ -53,6 +53,8 @@ struct cluster_options {
     uint64_t replace_dead_ms; /* A dead voter makes place for a standby after so long; 0: never. */
     bool has_temporary;       /* With churn: the last three slots are for temporary members. */
     bool has_no_operators;    /* With churn: nobody else asks for changes. */
+    bool has_repairs;         /* Without a state: nodes compare a hash of what they executed. */
+    bool is_repair_off;
     unsigned value_bytes;     /* Half of the commands are so large; 0: few are large. */
     unsigned n_standbys;      /* So many of the founders, the last ones, have no vote. */
     uint64_t memory_bytes;    /* The limits of a real node with this memory; 0: much smaller ones. */
@@ -200,7 +202,9 @@ struct cluster_counts {
     uint64_t killed;         /* Those that were killed instead. */
     uint64_t torn;           /* Log ends that looked like a normal crash. */
     uint64_t doubts;         /* Times that a node began to be in doubt. */
-    uint64_t damaged;        /* Replacements of members with a damaged state. */
+    uint64_t repairs;        /* States and logs that were set aside. */
+    uint64_t postponed;      /* Snapshots that found damage. */
+    uint64_t diverged;       /* Nodes that stopped with another history. */
 };
 void cluster_counts(const struct cluster *cluster, struct cluster_counts *counts);
 

@@ -5,6 +5,7 @@
 #define HOLDFAST_TESTS_SIM_CLUSTER_PRIVATE_H
 
 #include "raft/agreement/agreement.h"
+#include "raft/repair/plan.h"
 #include "raft/seam/seam.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/executor.h"
@@ -78,6 +79,22 @@ struct connection {
     uint64_t usable_ms;  /* At a distance: when the handshake ends; 0: none has begun. */
 };
 
+/* What a data directory has beside its log and its state. */
+struct directory {
+    enum data_part damaged_part; /* The mark "damaged"; DATA_PART_NONE: there is none. */
+    bool has_diverged;
+    enum data_part diverged_part;
+    bool has_hidden_damage;
+    enum set_aside_stage stage;
+    enum data_part aside_part;
+    uint64_t replaced_ms;
+    /* For the checks. */
+    uint64_t aside_index; /* A replacement must reach it; 0: there is nothing to lose. */
+    uint64_t lost_term;
+    uint64_t kept_index; /* It had executed this entry when a majority was reverted; 0: none. */
+    uint64_t kept_hash;
+};
+
 struct node {
     struct cluster *cluster;
     unsigned number;
@@ -95,6 +112,11 @@ struct node {
     struct sim_owner owner;
     struct sim_disk disk;
     struct doubt_start notes; /* The files "doubt" and "seen". */
+    struct directory directory;
+    bool has_postponed;
+    bool holds_snapshots;
+    uint64_t repairs_due_ms;
+    uint64_t undrained_ms;
     struct old_copy *copy;    /* Of its data directory; or NULL. */
     struct sim_io *io;
     struct seam *seam;
@@ -154,6 +176,7 @@ struct cluster {
     uint64_t acknowledged_position; /* The highest of what was acknowledged ... */
     uint64_t acknowledged_index;    /* ... and its index, or what was read. */
     /* What is known. */
+    bool has_forked; /* A majority was reverted, so nothing below holds any more. */
     unsigned last_flags;
     unsigned last_level;
     uint64_t last_term;
@@ -220,6 +243,8 @@ bool churn_has_row(const struct cluster *cluster, uint64_t id);
 /* Was @id added as a temporary member? Also if it is gone since. */
 bool churn_is_temporary(const struct cluster *cluster, uint64_t id);
 bool churn_is_over(const struct cluster *cluster);
+/* If the node is drained, ask to end that. False if it is not. */
+bool churn_undrain(struct node *node);
 
 /* damage.c */
 /* For agreement_options.store_doubt. */
@@ -229,6 +254,13 @@ void damage_load_notes(struct node *node);
 void damage_save_notes(struct node *node);
 /* The node's disk is gone. */
 void damage_forget(struct node *node);
+
+/* repairs.c */
+/* Before a life begins. False: the node exits with status 3. */
+bool repairs_prepare(struct node *node);
+/* False: the node has no reason to exit in this way. */
+bool repairs_mark_exit(struct node *node, enum node_exit why);
+void repairs_tick(struct node *node);
 
 /* temporary.c */
 void temporary_open(struct cluster *cluster);

@@ -20,6 +20,7 @@ struct old_copy {
     struct sim_disk disk;
     struct executor_state state;
     struct doubt_start notes;
+    struct directory directory;
 };
 
 /* --- What a node stores about doubt --- */
@@ -31,13 +32,16 @@ void damage_store_doubt(void *data, const char *reason)
     node->cluster->counts.doubts += reason != NULL && node->notes.reason[0] == '\0' ? 1 : 0;
     (void)snprintf(node->notes.reason, sizeof node->notes.reason, "%s",
                    reason == NULL ? "" : reason); /* Fits. */
+    node->notes.is_refilling = node->notes.is_refilling && reason != NULL;
     sim_trace(node->cluster->sim, "node %u: doubt: %s", node->number,
               reason == NULL ? "none" : reason);
 }
 
 void damage_load_notes(struct node *node)
 {
-    node->notes.is_enabled = node->cluster->options.feature_level >= FEATURE_LEVEL_DAMAGE;
+    if (node->cluster->options.feature_level >= FEATURE_LEVEL_DAMAGE) {
+        node->notes.level = node->cluster->options.feature_level;
+    }
 }
 
 void damage_save_notes(struct node *node)
@@ -59,7 +63,8 @@ static void drop_copy(struct node *node)
 void damage_forget(struct node *node)
 {
     drop_copy(node);
-    node->notes = (struct doubt_start){.is_enabled = false};
+    node->notes = (struct doubt_start){.level = 0};
+    node->directory = (struct directory){.stage = SET_ASIDE_NONE};
 }
 
 bool damage_is_in_doubt(const struct cluster *cluster, unsigned node)
@@ -275,6 +280,7 @@ void damage_take_copy(struct cluster *cluster, unsigned number)
     node->copy = memory_new(sizeof *node->copy);
     node->copy->state = node->executor.durable;
     node->copy->notes = node->notes;
+    node->copy->directory = node->directory;
     sim_disk_copy(&node->disk, &node->copy->disk);
 }
 
@@ -287,5 +293,7 @@ void damage_revert(struct cluster *cluster, unsigned number)
     sim_disk_close(&node->disk);
     sim_disk_copy(&node->copy->disk, &node->disk);
     node->executor.durable = node->copy->state;
+    node->executor.has_received = false;
     node->notes = node->copy->notes;
+    node->directory = node->copy->directory;
 }

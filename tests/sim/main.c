@@ -5,6 +5,7 @@
  *   sim --seed N        one seed, traced; --notes traces every message
  *       --until-ms T --without-faults 1,4,7    less of it
  *   sim --shrink N      find out what of a failing seed is needed
+ *   --only KIND         pairs, repair-cases or false-alarms instead of the usual run (run.h)
  *   --mutation NAME     with a planted bug (a build with --enable-mutations): of many seeds, the
  *                       lowest that shows it
  *   --mutations         their names
@@ -52,6 +53,15 @@ struct shared {
     struct worker workers[MAX_WORKERS];
 };
 
+static const char *const kinds[] = {
+    [RUN_RANDOM] = "random",
+    [RUN_PAIR] = "pairs",
+    [RUN_REPAIR_CASE] = "repair-cases",
+    [RUN_FALSE_ALARM] = "false-alarms",
+};
+
+static enum run_kind kind;
+
 static time_t now_s(void)
 {
     struct timespec now;
@@ -87,7 +97,7 @@ static void work(struct shared *shared, struct worker *worker)
 
     while (now_s() < shared->end_s &&
            (seed = atomic_fetch_add(&shared->next_seed, 1)) < shared->end_seed) {
-        struct run run = {.seed = seed};
+        struct run run = {.seed = seed, .kind = kind};
 
         worker->seed = seed;
         limit_time();
@@ -122,9 +132,9 @@ static void report(const struct worker *worker, int wait_status)
     } else {
         (void)printf("seed %" PRIu64 " failed %s", worker->seed, worker->failed.failure);
     }
-    (void)printf("\n  again: tests/sim/sim --seed %" PRIu64
-                 "    less: tests/sim/sim --shrink %" PRIu64 "\n",
-                 worker->seed, worker->seed);
+    (void)printf("\n  again: tests/sim/sim --only %s --seed %" PRIu64 "    less: --shrink %" PRIu64
+                 "\n",
+                 kinds[kind], worker->seed, worker->seed);
 }
 
 /* Those that this process may use, so that taskset limits the workers. */
@@ -213,7 +223,7 @@ static int run_many(uint64_t from, uint64_t end, time_t seconds)
     unsigned n_failed;
     time_t took_s;
 
-    (void)printf("seeds from %" PRIu64 " on, 60 simulated seconds each\n", from);
+    (void)printf("seeds from %" PRIu64 " on\n", from);
     n_failed = run_seeds(shared, MAX_FAILURES, false, &n_done, &first);
     took_s = now_s() - began_s > 0 ? now_s() - began_s : 1;
     (void)printf("%" PRIu64 " seeds in %lld s, %.1f per second; %u failed\n", n_done,
@@ -255,7 +265,8 @@ static void print_shrunk(const struct run *run)
 {
     const char *separator = " --without-faults ";
 
-    (void)printf("%s\ntests/sim/sim --seed %" PRIu64, run->failure, run->seed);
+    (void)printf("%s\ntests/sim/sim --only %s --seed %" PRIu64, run->failure, kinds[kind],
+                 run->seed);
     for (unsigned i = 0; i < run->n_faults; i++) {
         if (run->without[i]) {
             (void)printf("%s%u", separator, i);
@@ -360,10 +371,22 @@ static void parse_without(struct run *run, const char *list)
     }
 }
 
+static bool parse_kind(const char *name)
+{
+    for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        if (strcmp(name, kinds[i]) == 0) {
+            kind = (enum run_kind)i;
+            return true;
+        }
+    }
+    return false;
+}
+
 static int usage(void)
 {
     (void)fprintf(stderr, "usage: sim --seeds A B | --seconds N [--from A] | --shrink N |\n"
                           "           --seed N [--notes] [--until-ms T] [--without-faults K,K...]\n"
+                          "       another kind of run: --only pairs|repair-cases|false-alarms\n"
                           "       with a planted bug: --mutation NAME; their names: --mutations\n");
     return 2;
 }
@@ -425,6 +448,8 @@ int main(int argc, char **argv)
             parse_without(&run, value);
         } else if (strcmp(option, "--mutation") == 0) {
             mutation = value;
+        } else if (strcmp(option, "--only") == 0 && parse_kind(value)) {
+            run.kind = kind;
         } else {
             return usage();
         }

@@ -361,6 +361,9 @@ static void break_soon(struct node *from, const struct node *to)
 /* A program refuses frames of kinds that it does not know, and all that follows them. */
 static bool is_known(const struct frame *frame, unsigned feature_level)
 {
+    if (frame->type == FRAME_CONDITION_HISTORY) {
+        return feature_level >= FEATURE_LEVEL_REPAIR;
+    }
     if (frame->type == FRAME_CONDITION) {
         return feature_level >= FEATURE_LEVEL_DAMAGE;
     }

@@ -5,6 +5,8 @@
 #include "storage/schema/feature.h"
 #include "tests/sim/damage.h"
 #include "tests/sim/distance.h"
+#include "tests/sim/pairs.h"
+#include "tests/sim/repair_cases.h"
 #include "tests/sim/scenarios.h"
 
 #define FAULTS_MS   44000u
@@ -19,6 +21,7 @@
 #define SLOW_LEADER_MS 4000u
 /* One seed in so many also runs a scenario. */
 #define SCENARIO_SEEDS 10u
+#define SHORT_FAULTS_MS 15000U
 
 static void draw_options(struct sim *sim, struct cluster_options *options)
 {
@@ -195,8 +198,12 @@ static void run_cluster(struct run *run, struct sim *sim, struct cluster *cluste
     cluster_check_histories(cluster);
 }
 
-static void note_failure(struct run *run, struct sim *sim, struct cluster *cluster)
+void run_finish(struct run *run, struct sim *sim, struct cluster *cluster)
 {
+    struct cluster_counts counts;
+
+    cluster_counts(cluster, &counts);
+    run_add_counts(&run->counts, &counts);
     run->failed_ms = 0;
     if (sim_has_failed(sim)) {
         sim_trace(sim, "%s", sim_failure(sim));
@@ -205,6 +212,9 @@ static void note_failure(struct run *run, struct sim *sim, struct cluster *clust
         (void)snprintf(run->failure, sizeof run->failure, "%s",
                        sim_failure(sim)); /* Longer text is cut. */
     }
+    run->digest ^= sim_digest(sim);
+    cluster_close(cluster);
+    sim_close(sim);
 }
 
 /* Successive seeds go through all scenarios, and then through them with a shared connection. */
@@ -226,7 +236,7 @@ static void run_scenario(struct run *run)
     sim_close(sim);
 }
 
-bool run_seed(struct run *run)
+static bool run_random(struct run *run)
 {
     struct sim *sim = sim_open(run->seed);
     struct cluster_options options;
@@ -269,16 +279,63 @@ bool run_seed(struct run *run)
     cluster = cluster_open(sim, &options);
     faults_schedule(&faults, sim, cluster);
     run_cluster(run, sim, cluster);
-    cluster_counts(cluster, &run->counts);
-    note_failure(run, sim, cluster);
     run->n_faults = faults.n;
-    run->digest = sim_digest(sim);
-    cluster_close(cluster);
-    sim_close(sim);
+    run_finish(run, sim, cluster);
     if (run->failed_ms == 0 && run->until_ms == 0 && run->seed % SCENARIO_SEEDS == 2) {
         run_scenario(run);
     }
+    if (run->failed_ms == 0 && run->until_ms == 0 && run->seed % SCENARIO_SEEDS == 7) {
+        return repair_cases_run(run, run->seed / SCENARIO_SEEDS);
+    }
     return run->failed_ms == 0;
+}
+
+/* Every node checks at each tick that it sees no other history (repairs.c). */
+static bool run_false_alarm(struct run *run)
+{
+    struct sim *sim = sim_open(run->seed);
+    const struct cluster_options options = {
+        .n_nodes = 3 + (unsigned)(run->seed % 3),
+        .feature_level = FEATURE_LEVEL,
+        .has_repairs = true,
+        .loss_percent = run->seed % 5 == 0 ? 3 : 0,
+        .is_disorderly = run->seed % 4 == 0,
+        .breaks = run->seed % 2 == 0,
+        .client_period_ms = 100,
+        .snapshot_threshold_bytes = 4U << 10,
+    };
+    struct cluster *cluster;
+    struct faults faults;
+
+    sim_set_trace(sim, run->trace, run->with_notes);
+    faults_draw(&faults, run->seed, options.n_nodes, SHORT_FAULTS_MS);
+    faults_add_damage(&faults, false);
+    for (unsigned i = 0; i < faults.n; i++) {
+        faults.fault[i].is_off = run->without[i] || faults.fault[i].kind == FAULT_FLOOD;
+    }
+    cluster = cluster_open(sim, &options);
+    faults_schedule(&faults, sim, cluster);
+    run_on(sim, cluster, run->until_ms, SHORT_FAULTS_MS + PROGRESS_MS);
+    run->n_faults = faults.n;
+    run_finish(run, sim, cluster);
+    return run->failed_ms == 0;
+}
+
+bool run_seed(struct run *run)
+{
+    run->counts = (struct cluster_counts){.acknowledged = 0};
+    run->digest = 0;
+    switch (run->kind) {
+    case RUN_PAIR:
+        return pairs_run(run);
+    case RUN_REPAIR_CASE:
+        return repair_cases_run(run, run->seed);
+    case RUN_FALSE_ALARM:
+        return run_false_alarm(run);
+    case RUN_RANDOM:
+        break;
+    }
+    return run_random(run);
 }
 
 /* --- Counts: a struct of nothing but numbers --- */
@@ -306,7 +363,8 @@ void run_print_counts(const struct cluster_counts *counts)
         "levels raised, %llu commands "
         "above the level, %llu tasks given out, %llu completed, %llu steps and signals, "
         "%llu temporary members left, %llu "
-        "were killed, %llu torn log ends, %llu doubts\n",
+        "were killed, %llu torn log ends, %llu doubts, %llu repairs, %llu postponed, %llu "
+        "diverged\n",
         (unsigned long long)counts->acknowledged, (unsigned long long)counts->refused,
         (unsigned long long)counts->uncertain, (unsigned long long)counts->reads,
         (unsigned long long)counts->failed_reads, (unsigned long long)counts->elections,
@@ -319,5 +377,7 @@ void run_print_counts(const struct cluster_counts *counts)
         (unsigned long long)counts->unsupported, (unsigned long long)counts->given,
         (unsigned long long)counts->completed, (unsigned long long)counts->records,
         (unsigned long long)counts->departed, (unsigned long long)counts->killed,
-        (unsigned long long)counts->torn, (unsigned long long)counts->doubts);
+        (unsigned long long)counts->torn, (unsigned long long)counts->doubts,
+        (unsigned long long)counts->repairs, (unsigned long long)counts->postponed,
+        (unsigned long long)counts->diverged);
 }

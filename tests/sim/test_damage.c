@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "base/os/log.h"
-#include "raft/protocols/doubt.h"
+#include "raft/repair/doubt.h"
 #include "storage/schema/feature.h"
 #include "tests/lib/base/patience.h"
 #include "tests/sim/damage.h"

@@ -1,4 +1,4 @@
-/* Nodes lose their disks or find damage, and come back empty under their old names, while clients
+/* Nodes lose their disks, and come back empty under their old names, while clients
  * write and leaders die. What the simulator checks all the time is what matters: nothing that was
  * acknowledged is lost. */
 #include <setjmp.h>
@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -14,7 +15,6 @@
 #include "raft/model/requests.h"
 #include "raft/model/status.h"
 #include "storage/schema/feature.h"
-#include "tests/lib/base/patience.h"
 #include "tests/sim/cluster.h"
 
 #define SEEDS      8u
@@ -34,7 +34,6 @@ struct fixture {
     uint64_t revived_ms;
     bool was_asked;
     enum member_change_kind kind; /* What the empty node asks for. */
-    uint64_t damaged_id;
 };
 
 static struct fixture open_with(uint64_t seed, unsigned n_nodes, bool has_invited_joiners)
@@ -86,7 +85,7 @@ static void trouble_leader(struct fixture *f)
 /* What the process of an empty node does all the time: ask one of the others. */
 static void ask_for_place(struct fixture *f, unsigned lost)
 {
-    struct member_change change = {.kind = f->kind, .wanted = MEMBER_AUTO, .from = f->damaged_id};
+    struct member_change change = {.kind = f->kind, .wanted = MEMBER_AUTO};
     unsigned via = (lost + sim_between(f->sim, 1, f->n_nodes - 1)) % f->n_nodes;
 
     if (!cluster_is_alive(f->cluster, via) ||
@@ -141,64 +140,19 @@ static void empty_nodes_take_the_places_of_lost_ones(void **state)
     }
 }
 
-static void find_damage(struct fixture *f, unsigned node, enum member_change_kind kind)
+static void a_repair_of_release_5_is_refused(void **state)
 {
-    struct node_status status = {.id = 0};
-
-    cluster_status(f->cluster, node, &status);
-    f->kind = kind;
-    f->damaged_id = status.id;
-    f->was_asked = false;
-    cluster_lose_disk(f->cluster, node);
-}
-
-static void damaged_nodes_replace_themselves(void **state)
-{
-    (void)state;
-    for (uint64_t seed = 1; seed <= test_rounds(2, SEEDS); seed++) {
-        struct fixture f = open_with(seed, seed % 2 == 0 ? 3 : 5, false);
-        struct cluster_counts counts;
-
-        run(&f, 2000);
-        for (unsigned i = 0; i < LOSSES; i++) {
-            const unsigned damaged = sim_between(f.sim, 0, f.n_nodes - 1);
-            const uint64_t found_ms = sim_now_ms(f.sim);
-
-            find_damage(&f, damaged,
-                        i % 2 == 0 ? MEMBER_CHANGE_REPAIR_LOG : MEMBER_CHANGE_REPAIR_STATE);
-            while (!has_place(&f, damaged) || f.dead != NOBODY) {
-                trouble_leader(&f);
-                ask_for_place(&f, damaged);
-                run(&f, STEP_MS);
-                assert_true(sim_now_ms(f.sim) - found_ms < SILENCE_MS);
-            }
-            run(&f, 1000);
-        }
-        cluster_quiet(f.cluster, true);
-        run(&f, 5000);
-        cluster_check_converged(f.cluster, cluster_highest(f.cluster));
-        run(&f, 0);
-        cluster_counts(f.cluster, &counts);
-        assert_int_equal(counts.damaged, LOSSES / 2); /* Each damaged state is counted once. */
-        close_cluster(&f);
-    }
-}
-
-static void a_damaged_member_that_was_removed_stays_out(void **state)
-{
-    const struct member_change removal = {.kind = MEMBER_CHANGE_REMOVE, .name = "s0"};
     struct fixture f = open_with(4711, 3, false);
 
     (void)state;
     run(&f, 2000);
-    find_damage(&f, 0, MEMBER_CHANGE_REPAIR_STATE);
-    run(&f, 6000);
-    cluster_ask_change(f.cluster, 1, &removal);
-    run(&f, 2000);
-    assert_int_equal(cluster_answer(f.cluster, 0), STATUS_OK);
-    ask_for_place(&f, 0);
-    run(&f, 2000);
-    assert_int_equal(cluster_change(f.cluster)->reason, MEMBER_REASON_REMOVED);
+    cluster_lose_disk(f.cluster, 0);
+    for (f.kind = MEMBER_CHANGE_REPAIR_LOG; f.kind <= MEMBER_CHANGE_REPAIR_STATE; f.kind++) {
+        ask_for_place(&f, 0);
+        run(&f, 2000);
+        assert_int_equal(cluster_change(f.cluster)->reason, MEMBER_REASON_VERSION);
+        assert_non_null(strstr(cluster_change(f.cluster)->text, "--replace-lost"));
+    }
     assert_false(cluster_is_alive(f.cluster, 0));
     close_cluster(&f);
 }
@@ -305,8 +259,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(empty_nodes_take_the_places_of_lost_ones),
-        cmocka_unit_test(damaged_nodes_replace_themselves),
-        cmocka_unit_test(a_damaged_member_that_was_removed_stays_out),
+        cmocka_unit_test(a_repair_of_release_5_is_refused),
         cmocka_unit_test(a_new_member_is_not_called_silent),
         cmocka_unit_test(a_new_member_has_the_same_time_to_appear),
         cmocka_unit_test(an_invitation_is_not_enough),

@@ -1,6 +1,7 @@
 /* holdfast compact: returns the free space in a stopped node's state file to the file system. */
 #include "raft/recovery/offline.h"
 #include "storage/kv/compact.h"
+#include "tools/backup/apart.h"
 #include "tools/backup/cli_backup_commands.h"
 #include "tools/backup/cli_offline.h"
 #include "tools/cli/cli_run.h"
@@ -30,19 +31,31 @@ static void print_result(struct cli *cli, const struct compaction *compaction)
     buffer_append_byte(&cli->out, '\n');
 }
 
-static enum cli_exit run_compact(struct cli *cli)
+static enum status compact_here(void *data, struct error *error)
 {
-    const char *directory = cli->options->values[CLI_DATA_DIR];
-    struct progress progress;
-    struct compaction compaction = {.data = &progress, .on_progress = on_progress};
-    enum cli_exit code;
+    const struct apart *apart = data;
+    struct compaction *compaction = apart->result;
     enum status status;
 
+    progress_begin(compaction->data, "copying");
+    status = offline_compact(apart->directory, compaction, error);
+    progress_end(compaction->data);
+    return status;
+}
+
+static enum cli_exit run_compact(struct cli *cli)
+{
+    struct progress progress;
+    struct compaction compaction = {.data = &progress, .on_progress = on_progress};
+    struct apart apart = {.run = compact_here,
+                          .data = &apart,
+                          .result = &compaction,
+                          .result_bytes = sizeof compaction,
+                          .directory = cli->options->values[CLI_DATA_DIR]};
+    enum cli_exit code;
+
     interruption_catch();
-    progress_begin(&progress, "copying");
-    status = offline_compact(directory, &compaction, &cli->error);
-    progress_end(&progress);
-    code = cli_offline_finish(directory, status, &cli->error);
+    code = cli_offline_finish(apart.directory, apart_run(&apart, &cli->error), &cli->error);
     if (code == CLI_OK) {
         print_result(cli, &compaction);
     }

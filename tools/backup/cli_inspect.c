@@ -1,11 +1,7 @@
 /* holdfast recover --inspect: compares data directories, also damaged ones. */
-#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include "base/core/memory.h"
 #include "base/os/files.h"
@@ -22,8 +18,7 @@ struct row {
 };
 
 struct survey {
-    struct row *rows; /* Shared with the processes that fill them. */
-    size_t capacity;
+    struct row *rows;
     size_t n;
     const struct row *newest; /* Of those that can be recovered; NULL: none can. */
     bool same_cluster;
@@ -37,44 +32,20 @@ static bool is_damaged(const struct row *row)
 
 /* --- Looking --- */
 
-/* A damaged page can crash LMDB, so another process opens the state. */
-static void inspect_apart(struct row *row)
-{
-    const pid_t child = fork();
-    int result = 0;
-
-    if (child == 0) {
-        struct error error;
-        const enum status status = offline_inspect(row->directory, &row->facts, &error);
-
-        if (cli_offline_finish(row->directory, status, &error) != CLI_OK) {
-            row->error = error;
-        }
-        _exit(0);
-    }
-    while (child > 0 && waitpid(child, &result, 0) < 0 && errno == EINTR) {
-    }
-    if (child < 0) {
-        (void)error_set(&row->error, STATUS_BUSY, "could not start a process: %s", strerror(errno));
-    } else if (result != 0) {
-        (void)error_set(&row->error, STATUS_CORRUPT, "reading the state in \"%s\" crashed",
-                        row->directory);
-    }
-}
-
 static void add_rows(struct survey *survey, const char *directory)
 {
     struct row *row = &survey->rows[survey->n++];
     char *aside = files_join(directory, SET_ASIDE);
     char reason[ERROR_MAX_TEXT];
+    struct error error;
 
     row->directory = memory_copy_string(directory);
     row->is_given = true;
     if (identity_read_mark(directory, IDENTITY_DAMAGED, reason)) {
         (void)error_set(&row->error, STATUS_CORRUPT, "\"%s\" is marked as damaged: %s", directory,
                         reason);
-    } else {
-        inspect_apart(row);
+    } else if (cli_offline_inspect(directory, &row->facts, &error) != STATUS_OK) {
+        row->error = error;
     }
     if (is_damaged(row)) {
         offline_survey(directory, &row->facts);
@@ -271,21 +242,17 @@ static enum cli_exit inspect(struct cli *cli, struct survey *survey)
 enum cli_exit cli_inspect(struct cli *cli)
 {
     const struct cli_options *options = cli->options;
-    struct survey survey = {.capacity = 2 * (options->n_operands + 1)};
+    struct survey survey = {.n = 0};
     enum cli_exit code;
 
     if (options->n_operands == 0 && !cli_given(options, CLI_DATA_DIR)) {
         return cli_fail(cli, CLI_USAGE, "specify the data directories to inspect");
     }
-    survey.rows = mmap(NULL, survey.capacity * sizeof *survey.rows, PROT_READ | PROT_WRITE,
-                       MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    if (survey.rows == MAP_FAILED) {
-        return cli_fail(cli, CLI_FAILURE, "could not allocate memory: %s", strerror(errno));
-    }
+    survey.rows = memory_new_zeroed(2 * (options->n_operands + 1), sizeof *survey.rows);
     code = inspect(cli, &survey);
     for (size_t i = 0; i < survey.n; i++) {
         free(survey.rows[i].directory);
     }
-    (void)munmap(survey.rows, survey.capacity * sizeof *survey.rows); /* The range is valid. */
+    free(survey.rows);
     return code;
 }

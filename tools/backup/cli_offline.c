@@ -12,6 +12,7 @@
 #include "base/text/hex.h"
 #include "raft/recovery/offline.h"
 #include "storage/kv/scrub/scrub.h"
+#include "tools/backup/apart.h"
 #include "tools/backup/cli_archive.h"
 #include "tools/backup/cli_backup_commands.h"
 #include "tools/backup/cli_offline.h"
@@ -40,6 +41,43 @@ enum cli_exit cli_offline_finish(const char *directory, enum status status, stru
 {
     status = keep_owner(directory, status, error);
     return status == STATUS_OK ? CLI_OK : cli_archive_exit(status);
+}
+
+struct offline_job {
+    const char *directory;
+    void *result;
+};
+
+static enum status inspect_here(void *data, struct error *error)
+{
+    const struct offline_job *job = data;
+
+    return offline_inspect(job->directory, job->result, error);
+}
+
+static enum status recover_here(void *data, struct error *error)
+{
+    const struct offline_job *job = data;
+
+    return offline_recover(job->directory, job->result, error);
+}
+
+static enum status run_apart(enum status (*run)(void *data, struct error *error),
+                             struct offline_job job, size_t result_bytes, struct error *error)
+{
+    struct apart apart = {.run = run,
+                          .data = &job,
+                          .result = job.result,
+                          .result_bytes = result_bytes,
+                          .directory = job.directory};
+
+    return keep_owner(job.directory, apart_run(&apart, error), error);
+}
+
+enum status cli_offline_inspect(const char *directory, struct offline_facts *facts,
+                                struct error *error)
+{
+    return run_apart(inspect_here, (struct offline_job){directory, facts}, sizeof *facts, error);
 }
 
 static void warn_of_unchecked(void)
@@ -197,6 +235,9 @@ void cli_offline_print_made(struct cli *cli, const char *directory, const struct
     struct buffer *out = &cli->out;
     char time_text[TEXT_TIME_BYTES];
 
+    if (made->is_unchecked) {
+        warn_of_unchecked();
+    }
     append_start(&start, directory, made);
     if (cli->options->as_json) {
         json_t *json = made_to_json(directory, made, buffer_slice(&start));
@@ -244,14 +285,15 @@ json_t *cli_offline_facts_to_json(const char *directory, const struct offline_fa
         (void)json_array_append_new(names, json_string(facts->members.list[i].name));
     }
     text_time(facts->time_ms, time_text);
-    return json_pack("{s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:s, s:b, s:b}",
+    return json_pack("{s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:s, s:b, s:b, s:b}",
                      "data_dir", directory, "name", identity->name, "cluster_id",
                      identity->cluster_id, "members", number(facts->members.n), "member_names",
                      names, "revision", number(facts->state.revision), "executed_index",
                      number(facts->state.applied_index), "last_index", number(facts->last_index),
                      "last_term", number(facts->last_term), "entries_to_execute",
                      number(facts->n_entries), "time", time_text, "unfinished",
-                     facts->unfinished.is_there, "in_doubt", facts->is_in_doubt);
+                     facts->unfinished.is_there, "in_doubt", facts->is_in_doubt, "diverged",
+                     facts->has_diverged);
 }
 
 void cli_offline_append_doubt(struct buffer *out, const struct offline_facts *facts)
@@ -260,6 +302,12 @@ void cli_offline_append_doubt(struct buffer *out, const struct offline_facts *fa
         buffer_append_string(out, "warning: ");
         append_escaped(out, facts->identity.name);
         buffer_append_string(out, " is in doubt: its log may lack writes that it acknowledged\n");
+    }
+    if (facts->has_diverged) {
+        buffer_append_string(out, "warning: ");
+        append_escaped(out, facts->identity.name);
+        buffer_append_string(out, " has diverged: it and the majority may each have acknowledged "
+                                  "writes that the other lacks\n");
     }
 }
 
@@ -327,8 +375,7 @@ static void print_plan(struct cli *cli, const char *directory, const struct offl
 static enum cli_exit plan(struct cli *cli, const char *directory)
 {
     struct offline_facts *facts = memory_new_zeroed(1, sizeof *facts); /* Large for a stack. */
-    enum status status =
-        keep_owner(directory, offline_inspect(directory, facts, &cli->error), &cli->error);
+    enum status status = cli_offline_inspect(directory, facts, &cli->error);
 
     if (status == STATUS_OK && !facts->was_scrubbed) {
         warn_of_unchecked();
@@ -354,11 +401,8 @@ static enum cli_exit recover(struct cli *cli, const char *directory)
 {
     struct offline_made *made = memory_new_zeroed(1, sizeof *made); /* Large for a stack. */
     enum status status =
-        keep_owner(directory, offline_recover(directory, made, &cli->error), &cli->error);
+        run_apart(recover_here, (struct offline_job){directory, made}, sizeof *made, &cli->error);
 
-    if (status == STATUS_OK && made->is_unchecked) {
-        warn_of_unchecked();
-    }
     if (status == STATUS_OK) {
         cli_offline_print_made(cli, directory, made);
     }

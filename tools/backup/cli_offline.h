@@ -27,4 +27,8 @@ enum cli_exit cli_offline_restore(struct cli *cli);
 /* cli_inspect.c */
 enum cli_exit cli_inspect(struct cli *cli);
 
+/* offline_inspect() in a process of its own (apart.h). It keeps the owner of the directory. */
+MUST_USE enum status cli_offline_inspect(const char *directory, struct offline_facts *facts,
+                                         struct error *error);
+
 #endif

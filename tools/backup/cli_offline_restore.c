@@ -10,6 +10,7 @@
 #include "base/net/address.h"
 #include "base/text/grammar.h"
 #include "base/text/quantity.h"
+#include "tools/backup/apart.h"
 #include "tools/backup/cli_archive.h"
 #include "tools/backup/cli_offline.h"
 
@@ -95,6 +96,47 @@ static enum cli_exit take_delay(struct cli *cli, uint64_t *delay_ms)
     return CLI_OK;
 }
 
+struct restore_job {
+    struct offline_restore options;
+    struct offline_made *made;
+};
+
+static enum status restore_here(void *data, struct error *error)
+{
+    const struct restore_job *job = data;
+    enum status status;
+
+    progress_begin(job->options.data, "restoring");
+    status = offline_restore(&job->options, job->made, error);
+    progress_end(job->options.data);
+    return status;
+}
+
+/* A timer runs --prepare, so nobody would add --start-over. */
+static enum status restore_apart(struct restore_job *job, struct error *error)
+{
+    struct apart apart = {.run = restore_here,
+                          .data = job,
+                          .result = job->made,
+                          .result_bytes = sizeof *job->made,
+                          .directory = job->options.directory};
+    const enum status status = apart_run(&apart, error);
+    const struct error crash = *error;
+
+    if (!apart.has_crashed) {
+        return status;
+    }
+    if (!job->options.prepares) {
+        return error_set(
+            error, status, "%.400s. To restore from a full backup instead, add --start-over%s",
+            error_quote(&crash), job->options.from_state == NULL ? "" : ", and omit --from-state");
+    }
+    cli_warn("starting over from a full backup: %s", crash.text);
+    job->options.starts_over = true;
+    job->options.from_state = NULL;
+    return apart_run(&apart, error);
+}
+
 static enum cli_exit restore(struct cli *cli, struct offline_restore options,
                              struct offline_made *made)
 {
@@ -113,8 +155,8 @@ static enum cli_exit restore(struct cli *cli, struct offline_restore options,
     }
     if (code == CLI_OK) {
         options.data = &archive.progress;
-        progress_begin(&archive.progress, "restoring");
-        code = cli_offline_finish(options.directory, offline_restore(&options, made, &cli->error),
+        code = cli_offline_finish(options.directory,
+                                  restore_apart(&(struct restore_job){options, made}, &cli->error),
                                   &cli->error);
     }
     cli_archive_close(&archive);
@@ -141,7 +183,7 @@ static void print_prepared(struct cli *cli, const char *directory, const struct 
     buffer_append_format(
         &cli->out,
         " is prepared: revision %" PRIu64 " of cluster %s,\n"
-        "  %s by that cluster's clock; %" PRIu64 " log entries after %s\n"
+        "  last entry at %s by that cluster's clock; %" PRIu64 " log entries after %s\n"
         "Omit --prepare and --delay to finish the restore at this point or a later "
         "one.\n",
         made->old_revision, made->old_cluster_id, time_text, made->steps,

@@ -738,7 +738,7 @@ export interface components {
             replace_lost?: boolean;
             /** @description Add the node as a temporary member. Sent by nodes started with --temporary. Requires feature level 3. */
             temporary?: boolean;
-            /** @description Replace the member with this id and name, whose node has found damage on its disk. The node sends this itself. Requires feature level 5. */
+            /** @description Replace the member with this id and name, whose node has found damage on its disk. Only nodes of version 0.5.0 send this, and only a leader of that version accepts it. */
             damaged_id?: string | null;
             /**
              * @description Required with damaged_id. After a damaged state, the mirror is copied again.
@@ -1019,7 +1019,7 @@ export interface components {
         };
         Readiness: {
             ready: boolean;
-            /** @description Machine-readable warnings; later versions may add more: state-differs, states-split, clock-offset, archive-behind, archive-space-low, archive-retention-short, restore-slow, archive-unprotected, issuer-keys-failing, mirror-failing, sentry-failing, mirror-behind, no-majority, no-leader, member-silent, member-unreachable, disk-nearly-full, member-not-encrypted, member-falls-behind, member-lags, member-copied, member-in-doubt, member-damaged, transfer-failing, api-open, certificate-expires, certificate-unusable, archives-differ, mirrors-differ, time-zone-missing. */
+            /** @description Machine-readable warnings; later versions may add more: state-differs, states-split, clock-offset, archive-behind, archive-space-low, archive-retention-short, restore-slow, archive-unprotected, issuer-keys-failing, mirror-failing, sentry-failing, mirror-behind, no-majority, no-leader, member-silent, member-unreachable, disk-nearly-full, member-not-encrypted, member-falls-behind, member-lags, member-copied, member-in-doubt, member-damaged, member-diverged, transfer-failing, api-open, certificate-expires, certificate-unusable, archives-differ, mirrors-differ, time-zone-missing. */
             warnings?: string[];
             /** @description Human-readable messages about members and certificates that need attention. */
             details?: string[];

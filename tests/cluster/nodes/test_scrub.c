@@ -259,7 +259,10 @@ static void a_state_that_is_whole_and_wrong_stops_its_node(void **state)
 
     assert_true(cluster_start_node(&f->cluster, f->victim));
 
-    assert_victim_ends_damaged(f, "differs from the cluster's");
+    assert_true(process_await(&f->cluster.nodes[f->victim].process));
+    assert_true(process_exited_with(&f->cluster.nodes[f->victim].process, STATUS_DAMAGED));
+    expect_log_soon(&f->cluster.nodes[f->victim], "differs from the cluster's");
+    expect_log_soon(&f->cluster.nodes[f->victim], "the only copy of acknowledged writes");
     assert_others_go_on(f);
     f->passed = true;
 }

@@ -69,8 +69,8 @@ class Client:
     async def get(self, path, expect=(200,), node=None):
         return await self.request("GET", path, expect=expect, node=node)
 
-    async def put(self, path, body=None, headers=None, expect=(200, 201)):
-        return await self.request("PUT", path, body, headers, expect=expect)
+    async def put(self, path, body=None, headers=None, expect=(200, 201), node=None):
+        return await self.request("PUT", path, body, headers, expect=expect, node=node)
 
     async def post(self, path, body=None, headers=None, expect=(200, 201)):
         return await self.request("POST", path, body, headers, expect=expect)

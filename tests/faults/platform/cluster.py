@@ -1,13 +1,15 @@
 """Three nodes: new ones, by default with TLS and tokens, or those that tools/run-nodes started."""
 
 import asyncio
+import fnmatch
 import itertools
+import re
 import socket
 import struct
 from pathlib import Path
 
 from connection import encode_request
-from harness import eventually, require
+from harness import SOURCE, eventually, require
 from launcher import Launcher
 from node import Node
 
@@ -19,6 +21,14 @@ def _pid_behind(path):
         connection.connect(str(path))
         credentials = connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12)
     return struct.unpack("3i", credentials)[0]
+
+
+def require_listed_entries(directory):
+    """Repairs, wipes and restores treat an entry as raft/model/data_directory.c says."""
+    patterns = re.findall(r'\{"/(.+?)"', (SOURCE / "raft/model/data_directory.c").read_text())
+    for path in directory.iterdir():
+        is_listed = any(fnmatch.fnmatchcase(path.name, pattern) for pattern in patterns)
+        require(is_listed, f"{path} is not in the table of a data directory's entries")
 
 
 class Cluster(Launcher):
@@ -49,9 +59,9 @@ class Cluster(Launcher):
         common = ["--api-threads=2", *([] if self.authority else ["--allow-insecure-peers"])]
         super().launch(node, [*wrapper, *self.wrapper(node)], [*common, *flags])
 
-    async def start(self, wrapper=lambda name: [], flags=()):
+    async def start(self, wrapper=lambda name: [], flags=(), size=3):
         """Start new nodes. `wrapper(name)` is put before the command line of each."""
-        await self.restart(wrapper, [self.prepare(len(NAMES)), *flags])
+        await self.restart(wrapper, [self.prepare(size), *flags])
         if self.authority:
             await asyncio.to_thread(self.create_admin, "admin")
             self._ca.write_text(self.ca)
@@ -116,3 +126,6 @@ class Cluster(Launcher):
         hashes = {view["name"]: view["state_hash"] for view in views}
         require(len(set(hashes.values())) == 1, f"the states differ: {hashes}")
         self.run.count("comparisons of state hashes")
+        for node in self.nodes:
+            if node.directory.exists():  # Not that of an attached node.
+                require_listed_entries(node.directory)

@@ -4,6 +4,7 @@ Each function damages bytes that are in use, because most of a file's bytes are 
 description, or None if the file offers nothing to damage in that way.
 """
 
+import re
 import shutil
 import struct
 
@@ -131,10 +132,32 @@ def revert(path, old, random):
     return "the directory"
 
 
-def spoil_value(directory, text):
-    """Flip a bit in each copy of `text` in the state."""
-    path = directory / "state/data.mdb"
+def _spoil(path, text):
     data = path.read_bytes()
     if text not in data:
         raise ValueError(f"{path} does not contain {text}")
-    path.write_bytes(data.replace(text, bytes([text[0] ^ 1]) + text[1:]))
+    for match in re.finditer(re.escape(text), data):
+        flip(path, match.start(), 0)
+    return path
+
+
+def spoil_value(directory, text):
+    """Flip a bit in each copy of `text` in the state."""
+    return _spoil(directory / "state/data.mdb", text)
+
+
+def spoil_page(directory, text):
+    """Make a record beside `text` so long that reading it crashes."""
+    path = directory / "state/data.mdb"
+    for page in used_pages(path):
+        if text in _read(path, page):
+            flip(path, page + struct.unpack_from("<H", _read(path, page), _HEADER)[0] + 3, 4)
+
+
+def spoil_part(directory, part):
+    """Damage the "state" or the "log" so that a start finds it. Returns the file."""
+    if part == "state":
+        return spoil_value(directory, b"item0050 version")
+    path = max(directory.glob("raft/[0-9]*"))
+    flip(path, 20, 0)
+    return path

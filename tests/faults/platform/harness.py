@@ -193,3 +193,12 @@ def main(tests, options):
     for result, n in results.items():
         print(f"[  {result} ] {n} test(s).")
     sys.exit(1 if results["FAILED "] else 0 if results["PASSED "] else EXIT_SKIPPED)
+
+
+def main_of(description, *tests):
+    """For a program whose only option chooses among `tests`."""
+    by_name = {test.__name__: test for test in tests}
+    parser = argument_parser(description)
+    parser.add_argument("--only", choices=by_name, action="append", help="run only this test")
+    arguments = parser.parse_args()
+    main([by_name[name] for name in arguments.only or by_name], arguments)

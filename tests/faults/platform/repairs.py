@@ -2,13 +2,18 @@
 
 import asyncio
 import itertools
+import json
 import shutil
 
+import damages
 from client import Client, operation
+from cluster import Cluster
 from connection import encode_request
-from harness import eventually, require, require_equal
+from harness import PATIENCE_S, eventually, require, require_equal
 
-EXIT_FAILED, EXIT_DAMAGED, EXIT_REMOVED = 1, 3, 4
+EXIT_FAILED, EXIT_DAMAGED = 1, 3
+REPAIR_LEVEL = 6
+FLAGS = ["--checkpoint-size=1M"]
 MOST_EXITS = 3
 IN_DOUBT, DAMAGED = "may have lost log entries", "found damage"
 
@@ -32,6 +37,18 @@ class Items:
             body = {"ops": [operation("PUT", f"items/{k}", v) for k, v in values.items()]}
             await self.client.request("POST", "transactions", body, expect=(200,), node=node)
             self.values.update(values)
+
+    async def reach_checkpoints(self):
+        """Afterwards no node can replay its log from the beginning."""
+
+        async def have_new_ones():
+            await self.client.put("items/ballast", "x" * 500_000)
+            return all(set(node.directory.glob("raft/snapshot-*")) - old for node in nodes)
+
+        nodes = self._cluster.nodes
+        old = {path for node in nodes for path in node.directory.glob("raft/snapshot-*")}
+        await eventually(have_new_ones, "all nodes have a new checkpoint")
+        await self.client.delete("items/ballast")
 
     async def keep_writing(self, node, stop):
         """Other items than `keys`, until the event `stop` is set."""
@@ -59,7 +76,7 @@ class Items:
 
 
 class Supervisor:
-    """Restarts a node as the systemd unit does. A crash or a loop fails the test."""
+    """Restarts a node as the systemd unit does. A crash fails the test."""
 
     def __init__(self, run, node):
         self.statuses = []
@@ -75,18 +92,17 @@ class Supervisor:
                 self.statuses.append(status)
             self._is_killed = False
             tail = self._node.log.read_text(errors="replace").splitlines()[-4:]
-            is_usual = all(s in (EXIT_FAILED, EXIT_DAMAGED) for s in self.statuses)
             require(
-                is_usual and len(self.statuses) <= MOST_EXITS,
+                all(s in (EXIT_FAILED, EXIT_DAMAGED) for s in self.statuses),
                 "\n".join([f"{self._node.name} exited with {self.statuses}", *tail]),
             )
-            if status == EXIT_DAMAGED:
+            if self.needs_person:
                 return
             self._node.start()
 
     @property
     def needs_person(self):
-        return EXIT_DAMAGED in self.statuses
+        return EXIT_DAMAGED in self.statuses or len(self.statuses) == MOST_EXITS
 
     async def kill(self):
         """It is started again."""
@@ -125,14 +141,14 @@ async def wait_healthy(cluster, node, n_voters=3):
     return await eventually(lambda: healthy_view(cluster, node, n_voters), what, 0.1)
 
 
-async def wait_until_repairable(cluster, n_voters=3):
+async def wait_until_repairable(cluster, n_voters=3, level=REPAIR_LEVEL):
     """Each node has stored the feature level and the current members."""
 
     async def have_stored():
         ids = [own_id(await wait_healthy(cluster, node, n_voters)) for node in cluster.nodes]
         texts = [(node.directory / "identity").read_text() for node in cluster.nodes]
         lists = [text.partition('"current_members"')[2] for text in texts]
-        return all(
+        return all(json.loads(text).get("level", 0) >= level for text in texts) and all(
             text.count('"voter"') == n_voters and all(i in text for i in ids) for text in lists
         )
 
@@ -142,9 +158,57 @@ async def wait_until_repairable(cluster, n_voters=3):
 async def remove_set_aside(cluster, node):
     """As an operator does to allow another repair."""
     old = node.directory / "set-aside"
-    shutil.rmtree(old.rename(old.with_name("deleted")))
+
+    async def is_replaced():
+        return (old / "replaced").exists() or (old / "ready").exists()
+
+    await eventually(is_replaced, f"{node.name} has finished its repair")
+    shutil.rmtree(old.rename(node.directory.with_suffix(".deleted")))
 
     async def is_forgotten():
         return not warns(await wait_healthy(cluster, node), DAMAGED)
 
     await eventually(is_forgotten, "the warning about set-aside/ has ended")
+
+
+async def filled_cluster(
+    run, build, has_tls=False, flags=(), size=3, level=REPAIR_LEVEL, has_checkpoints=True
+):
+    cluster = Cluster(run, build, has_tls=has_tls)
+    await cluster.start(flags=[*FLAGS, *flags], size=size)
+    items = Items(cluster, 100)
+    await items.write(items.keys)
+    if has_checkpoints:
+        await items.reach_checkpoints()
+    await wait_until_repairable(cluster, size, level)
+    return cluster, items
+
+
+async def stop_and_damage(items, *nodes):
+    for node in nodes:
+        await items.require_on(node)
+    for node in nodes:
+        await node.stop()
+        damages.spoil_part(node.directory, "state")
+
+
+async def logged(node, text):
+    async def has_text():
+        return text in node.log.read_text()
+
+    await eventually(has_text, f'{node.name} logs "{text}"')
+
+
+async def exits_with(node, status, text):
+    """The node has just been started."""
+    found = await asyncio.wait_for(asyncio.shield(node.expect_exit()), PATIENCE_S)
+    require_equal(found, status, f"the exit status of {node.name}")
+    last = node.log.read_text().splitlines()[-3:]
+    require(text in "".join(last), f'{node.name} does not log "{text}": {last}')
+
+
+async def require_repaired(cluster, items, node, old_id, n_voters=3):
+    await logged(node, "this node is repaired")
+    require_equal(own_id(await wait_healthy(cluster, node, n_voters)), old_id, "the node's id")
+    await items.require_on(node)
+    await cluster.require_equal_states()

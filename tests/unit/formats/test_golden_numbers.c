@@ -314,6 +314,7 @@ static const struct number frame_types[] = {
     NUMBER(FRAME_STATE_WORKING),
     NUMBER(FRAME_DUTIES_RETENTION),
     NUMBER(FRAME_CONDITION),
+    NUMBER(FRAME_CONDITION_HISTORY),
 };
 
 static const struct number frame_backups[] = {

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "api/dispatch/router.h"
+#include "api/thread/context.h"
 
 static unsigned called;
 
@@ -62,9 +63,12 @@ static void on_respond(struct request *request, struct response *response)
     response_close(response);
 }
 
+static struct api_thread thread = {.status_expires_ms = UINT64_MAX};
+
 static struct request request_of(enum method method, const char *target, struct answer *answer)
 {
-    return (struct request){.method = method,
+    return (struct request){.thread = &thread,
+                            .method = method,
                             .target = slice_of_string(target),
                             .respond = on_respond,
                             .owner = answer};
@@ -261,6 +265,15 @@ static void methods_come_from_the_table(void **state)
     assert_int_equal(called, 3);
 }
 
+static void a_damaged_node_serves_no_data(void **state)
+{
+    (void)state;
+    thread.status.causes = NODE_CAUSE_DAMAGED;
+    assert_int_equal(dispatch(METHOD_GET, "/v1/namespaces/a/items/b").status, 503);
+    assert_int_equal(dispatch(METHOD_GET, "/livez").status, 200);
+    thread.status.causes = 0;
+}
+
 static void a_local_port_serves_local_routes_alone(void **state)
 {
     struct answer answer = {0};
@@ -303,6 +316,7 @@ int main(void)
         cmocka_unit_test(parameters_are_decoded_and_their_values_optional),
         cmocka_unit_test(wrong_targets_get_the_problem_that_tells_why),
         cmocka_unit_test(methods_come_from_the_table),
+        cmocka_unit_test(a_damaged_node_serves_no_data),
         cmocka_unit_test(a_local_port_serves_local_routes_alone),
         cmocka_unit_test(unknown_parameters_are_refused_by_name),
     };

@@ -67,6 +67,7 @@ static struct frame example(enum frame_type type)
         fill_bootstrap(&frame.bootstrap);
         break;
     case FRAME_CONDITION:
+    case FRAME_CONDITION_HISTORY:
         frame.condition = (struct frame_condition){.kept_index = 3,
                                                    .seen_index = 4,
                                                    .term = 5,
@@ -75,7 +76,11 @@ static struct frame example(enum frame_type type)
                                                    .configuration_index = 8,
                                                    .is_in_doubt = true,
                                                    .has_set_aside = true,
-                                                   .cause = slice_of_string("a cause")};
+                                                   .cause = slice_of_string("a cause"),
+                                                   .is_repairing = true,
+                                                   .settled_index = 9,
+                                                   .settled_term = 10,
+                                                   .is_forked = true};
         break;
     case FRAME_FORWARD:
         frame.forward.term = 3;
@@ -313,6 +318,7 @@ static void every_type_is_as_it_was(void **state)
         [FRAME_STATE_WORKING] = "state_working",
         [FRAME_DUTIES_RETENTION] = "duties_retention",
         [FRAME_CONDITION] = "condition",
+        [FRAME_CONDITION_HISTORY] = "condition_history",
     };
 
     (void)state;

@@ -330,7 +330,8 @@ static void a_damaged_directory_refuses_and_says_why(void **state)
 
     assert_int_equal(open_as(f, "n1"), STATUS_OK);
     store(f, &stored);
-    assert_int_equal(identity_mark_damaged(f->directory, "record \"x\" fails its checksum"),
+    assert_int_equal(identity_write_mark(f->path, IDENTITY_DAMAGED,
+                                         "record \"x\" fails its checksum", DATA_PART_STATE, NULL),
                      STATUS_OK);
     close_it(f);
 
@@ -633,11 +634,13 @@ static void a_mark_of_damage_is_there_whole_or_its_failure_is_told(void **state)
     assert_int_equal(open_as(f, "n1"), STATUS_OK);
     do {
         fault_arm(++nth, EIO);
-        status = identity_mark_damaged(f->directory, "a record is damaged");
+        status = identity_write_mark(f->path, IDENTITY_DAMAGED, "a record is damaged",
+                                     DATA_PART_STATE, NULL);
         has_struck = fault_disarm();
-        assert_int_equal(status, has_struck ? STATUS_IO : STATUS_OK);
+        /* The eighth call closes the directory after it was flushed. */
+        assert_int_equal(status, nth < 8 ? STATUS_IO : STATUS_OK);
     } while (has_struck);
-    assert_int_equal(nth, 7);
+    assert_int_equal(nth, 9);
 
     close_it(f);
     assert_int_equal(open_as(f, "n1"), STATUS_CORRUPT);

@@ -14,7 +14,6 @@
 #include "base/net/authority_file.h"
 #include "base/os/log.h"
 #include "raft/model/identity.h"
-#include "raft/model/damage.h"
 #include "raft/node/node.h"
 #include "storage/machine/applier.h"
 #include "storage/nouns/token.h"
@@ -39,6 +38,7 @@ const char *__lsan_default_suppressions(void)
 #endif
 
 struct fixture {
+    enum data_part failed_part;
     char base[SCRATCH_BYTES];
     char addresses[NODES][32];
     char cluster[128];
@@ -110,6 +110,7 @@ static enum status try_open(struct fixture *f, unsigned i, const char *cluster, 
         .election_timeout_ms = f->election_timeout_ms,
         .free_disk_floor_bytes = 1,
         .authority = f->authority[0] == '\0' ? NULL : f->authority,
+        .failed_part = &f->failed_part,
         .data = f,
         .on_exit = on_exit_of_node,
     };
@@ -615,12 +616,12 @@ static void a_lost_log_is_refused(void **state)
     (void)snprintf(path, sizeof path, "%s/n1/raft", f->base);
     scratch_remove(path);
     assert_int_equal(try_open(f, 0, f->cluster, &error), STATUS_CORRUPT);
-    assert_non_null(strstr(error.text, DAMAGE_OF_LOG));
+    assert_int_equal(f->failed_part, DATA_PART_LOG);
 
     (void)snprintf(path, sizeof path, "%s/n1/state", f->base); /* Nor if nothing remembers. */
     scratch_remove(path);
     assert_int_equal(try_open(f, 0, f->cluster, &error), STATUS_CORRUPT);
-    assert_non_null(strstr(error.text, DAMAGE_OF_LOG));
+    assert_int_equal(f->failed_part, DATA_PART_LOG);
 }
 
 /* As if the first start had ended between libraft's metadata and its first segment. */

@@ -1,9 +1,10 @@
-#include "raft/protocols/doubt.h"
+#include "raft/repair/doubt.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "base/core/mutation.h"
 #include "base/os/log.h"
 #include "raft/model/member_name.h"
 #include "storage/schema/feature.h"
@@ -25,6 +26,24 @@ static void copy_cause(struct slice text, char cause[MEMBER_CAUSE_BYTES + 1])
 static bool is_in_doubt(const struct doubt *doubt)
 {
     return doubt->reason[0] != '\0';
+}
+
+static bool is_repairing(const struct doubt *doubt)
+{
+    return doubt->options.view->lacks_own_state || doubt->is_refilling;
+}
+
+static bool knows_forks(const struct doubt *doubt)
+{
+    return doubt->level >= FEATURE_LEVEL_REPAIR;
+}
+
+static const char *own_cause(const struct doubt *doubt)
+{
+    if (is_in_doubt(doubt)) {
+        return doubt->reason;
+    }
+    return doubt->postponed[0] != '\0' ? doubt->postponed : doubt->damage;
 }
 
 /* --- Peers --- */
@@ -53,7 +72,7 @@ static struct doubt_peer *peer_of(struct doubt *doubt, uint64_t id)
     for (unsigned i = 0; i < LIMIT_KNOWN_MEMBERS && place_of(doubt, 0) == LIMIT_KNOWN_MEMBERS;
          i++) {
         if (roster_find(doubt->options.roster, doubt->peers[i].id) == NULL &&
-            (place == LIMIT_KNOWN_MEMBERS || !doubt->peers[i].knows_frame)) {
+            (place == LIMIT_KNOWN_MEMBERS || doubt->peers[i].level == 0)) {
             place = i;
         }
     }
@@ -61,10 +80,33 @@ static struct doubt_peer *peer_of(struct doubt *doubt, uint64_t id)
     return &doubt->peers[place];
 }
 
-/* Reports begin after the peer's first frame, so that this frame is about earlier processes. */
-static void tell(struct doubt *doubt, struct doubt_peer *peer)
+enum fork_verdict doubt_judge_forks(const struct doubt *doubt, uint64_t now_ms)
 {
-    struct frame frame = {.type = FRAME_CONDITION};
+    const struct fork *forks[LIMIT_MEMBERS];
+    struct doubt_voters voters = doubt->old_voters;
+    unsigned n = 0;
+
+    if (!doubt->is_refilling) {
+        voters.n = roster_voters(doubt->options.roster, voters.ids);
+    }
+    for (unsigned i = 0; i < voters.n; i++) {
+        const unsigned place = place_of(doubt, voters.ids[i]);
+
+        if (place < LIMIT_KNOWN_MEMBERS) {
+            forks[n++] = &doubt->peers[place].fork;
+        }
+    }
+    return fork_judge(forks, n, voters.n, now_ms);
+}
+
+/* Reports begin after the peer's first frame, so that this frame is about earlier processes. */
+static void tell(struct doubt *doubt, struct doubt_peer *peer, uint64_t now_ms)
+{
+    const bool has_history =
+        knows_forks(doubt) || (peer->level >= FEATURE_LEVEL_REPAIR &&
+                               doubt->options.feature_level >= FEATURE_LEVEL_REPAIR);
+    const struct seam_entry settled = seam_settled(doubt->options.seam);
+    struct frame frame = {.type = has_history ? FRAME_CONDITION_HISTORY : FRAME_CONDITION};
     struct seam_view view;
 
     seam_view(doubt->options.seam, &view);
@@ -76,7 +118,13 @@ static void tell(struct doubt *doubt, struct doubt_peer *peer)
         .configuration_index = view.configuration_index,
         .is_in_doubt = is_in_doubt(doubt),
         .has_set_aside = doubt->damage[0] != '\0',
-        .cause = slice_of_string(is_in_doubt(doubt) ? doubt->reason : doubt->damage),
+        .cause = slice_of_string(own_cause(doubt)),
+        .is_repairing = view.lacks_own_state || doubt->is_refilling,
+        .has_postponed = doubt->postponed[0] != '\0',
+        .settled_index = settled.index,
+        .settled_term = settled.term,
+        .is_forked = fork_is_found(&peer->fork, now_ms),
+        .is_outvoted = doubt_judge_forks(doubt, now_ms) != FORK_STAYS,
     };
     if (peer->was_heard) {
         frame.condition.kept_index =
@@ -85,11 +133,11 @@ static void tell(struct doubt *doubt, struct doubt_peer *peer)
     peer->was_told = doubt->options.send(doubt->options.data, peer->id, &frame);
 }
 
-void doubt_tell(struct doubt *doubt)
+void doubt_tell(struct doubt *doubt, uint64_t now_ms)
 {
     for (unsigned i = 0; i < LIMIT_KNOWN_MEMBERS; i++) {
-        if (doubt->peers[i].knows_frame) {
-            tell(doubt, &doubt->peers[i]);
+        if (doubt->peers[i].level >= FEATURE_LEVEL_DAMAGE) {
+            tell(doubt, &doubt->peers[i], now_ms);
         }
     }
 }
@@ -100,7 +148,7 @@ void doubt_peer_down(struct doubt *doubt, uint64_t peer)
     const unsigned place = place_of(doubt, peer);
 
     if (place < LIMIT_KNOWN_MEMBERS) {
-        doubt->peers[place].knows_frame = false;
+        doubt->peers[place].level = 0;
         doubt->peers[place].was_told = false;
     }
 }
@@ -121,6 +169,9 @@ static void begin(struct doubt *doubt, const char *reason)
 static void end(struct doubt *doubt, const char *why)
 {
     doubt->reason[0] = '\0';
+    doubt->witness = 0;
+    doubt->is_refilling = false;
+    seam_end_refill(doubt->options.seam);
     doubt->options.on_change(doubt->options.data, NULL);
     log_info("raft", "this node is no longer in doubt: {cause}%s", why);
 }
@@ -142,39 +193,100 @@ static bool knows_later_term(const struct doubt *doubt, uint64_t term)
     return false;
 }
 
-void doubt_hear_status(struct doubt *doubt, uint64_t peer, const struct frame_status *status)
+void doubt_hear_status(struct doubt *doubt, uint64_t peer, const struct frame_status *status,
+                       uint64_t now_ms)
 {
     struct doubt_peer *known = peer_of(doubt, peer);
 
+    known->level = status->feature_level;
     if (status->feature_level < FEATURE_LEVEL_DAMAGE) {
         known->is_cleared = true;
-    } else {
-        known->knows_frame = true;
+    } else if (!known->was_told) {
+        tell(doubt, known, now_ms);
     }
-    if (known->knows_frame && !known->was_told) {
-        tell(doubt, known);
-    }
-    if (status->leader_id == peer && status->term > doubt->target_term) {
+    if (status->leader_id == peer && status->term > doubt->target_term &&
+        !known->fork.has_diverged) {
+        doubt->target_id = peer;
         doubt->target_term = status->term;
         doubt->target_index = status->last_index;
     }
 }
 
-static void compare_with_start(struct doubt *doubt, uint64_t peer, uint64_t seen_index)
+/* Has @peer seen this node further ahead than its log goes? */
+static bool is_witness(const struct doubt *doubt, const struct doubt_peer *peer)
+{
+    struct seam_view view;
+
+    seam_view(doubt->options.seam, &view);
+    return peer->first_seen_index > view.start_index && peer->first_seen_index > doubt->whole_index;
+}
+
+static void compare_with_start(struct doubt *doubt, const struct doubt_peer *peer)
 {
     char reason[ERROR_MAX_TEXT];
     struct seam_view view;
 
-    seam_view(doubt->options.seam, &view);
-    if (seen_index <= view.start_index || is_in_doubt(doubt)) {
+    if (!is_witness(doubt, peer) || is_in_doubt(doubt)) {
         return;
     }
+    seam_view(doubt->options.seam, &view);
     (void)snprintf(reason, sizeof reason,
                    "the log ended at index %" PRIu64 ", but %s had seen it reach %" PRIu64
                    "; the data directory may be an old copy",
-                   view.start_index, MEMBER_NAME(peer), seen_index); /* Fits. */
+                   view.start_index, MEMBER_NAME(peer->id), peer->first_seen_index); /* Fits. */
     doubt->options.on_change(doubt->options.data, reason);
     begin(doubt, reason);
+    doubt->witness = peer->id;
+}
+
+/* What @peer has said of terms and indexes belongs to another history. */
+static void begin_conflict(struct doubt *doubt, struct doubt_peer *peer)
+{
+    log_error("raft", "a member has committed another history than this node member=%s",
+              MEMBER_NAME(peer->id));
+    if (MUTATION(forked_witness_believed)) {
+        return;
+    }
+    peer->first_term = 0;
+    peer->first_seen_index = 0;
+    doubt->target_term = doubt->target_id == peer->id ? 0 : doubt->target_term;
+    if (doubt->witness != peer->id) {
+        return;
+    }
+    for (unsigned i = 0; i < LIMIT_KNOWN_MEMBERS; i++) {
+        if (is_witness(doubt, &doubt->peers[i])) {
+            doubt->witness = doubt->peers[i].id;
+            return;
+        }
+    }
+    end(doubt, "the member that saw it further ahead has another history");
+}
+
+static void publish(struct doubt *doubt, struct doubt_peer *peer)
+{
+    struct roster_peer *member = roster_find(doubt->options.roster, peer->id);
+
+    peer->trouble.has_diverged = peer->fork.has_diverged;
+    if (member != NULL) {
+        member->is_in_doubt = peer->trouble.is_in_doubt;
+        member->has_postponed = peer->trouble.has_postponed;
+        member->has_diverged = peer->trouble.has_diverged;
+    }
+}
+
+bool doubt_allows_peer(struct doubt *doubt, uint64_t peer, bool contradicts, uint64_t now_ms)
+{
+    struct doubt_peer *known;
+
+    if (!knows_forks(doubt)) {
+        return true;
+    }
+    known = peer_of(doubt, peer);
+    if (contradicts && fork_find(&known->fork, now_ms)) {
+        begin_conflict(doubt, known);
+        publish(doubt, known);
+    }
+    return known->is_cleared && !fork_is_conflict(&known->fork, now_ms);
 }
 
 /* libraft would never send again what the member has acknowledged in this term. */
@@ -198,33 +310,64 @@ static void watch_length(struct doubt *doubt, struct doubt_peer *peer,
     }
 }
 
-void doubt_hear(struct doubt *doubt, uint64_t peer, const struct frame_condition *condition,
-                uint64_t now_ms)
+static void compare_histories(struct doubt *doubt, struct doubt_peer *peer,
+                              const struct frame_condition *condition, uint64_t now_ms)
 {
-    struct roster_peer *member = roster_find(doubt->options.roster, peer);
-    struct doubt_peer *known = peer_of(doubt, peer);
+    const struct seam_entry settled = {.index = condition->settled_index,
+                                       .term = condition->settled_term};
 
-    if (!known->was_heard) {
-        known->was_heard = true;
-        known->is_cleared = true;
-        known->first_term = condition->term;
-        compare_with_start(doubt, peer, condition->seen_index);
+    if (knows_forks(doubt) &&
+        fork_hear(&peer->fork, condition, seam_contradicts(doubt->options.seam, settled), now_ms)) {
+        begin_conflict(doubt, peer);
     }
-    known->knows_frame = true;
-    if (doubt->is_enabled && condition->kept_index > known->seen_index) {
+}
+
+/* Its log says nothing about what it has acknowledged, or it cannot be elected with that log. */
+static bool is_under_repair(const struct doubt_peer *peer)
+{
+    if (MUTATION(rule24_repairing_voter_counted)) {
+        return false;
+    }
+    return peer->last.is_repairing;
+}
+
+void doubt_hear(struct doubt *doubt, uint64_t peer, const struct frame *frame, uint64_t now_ms)
+{
+    const struct frame_condition *condition = &frame->condition;
+    struct doubt_peer *known = peer_of(doubt, peer);
+    const bool is_first = !known->was_heard;
+
+    known->was_heard = true;
+    known->is_cleared = true;
+    if (is_first && !known->fork.has_diverged) {
+        known->first_term = condition->term;
+        known->first_seen_index = condition->seen_index;
+    }
+    compare_histories(doubt, known, condition, now_ms);
+    if (is_first) {
+        compare_with_start(doubt, known);
+    }
+    if (known->level < FEATURE_LEVEL_DAMAGE) {
+        known->level = frame->type == FRAME_CONDITION ? FEATURE_LEVEL_DAMAGE : FEATURE_LEVEL_REPAIR;
+    }
+    if (doubt->level >= FEATURE_LEVEL_DAMAGE && condition->kept_index > known->seen_index) {
         known->seen_index = condition->kept_index;
     }
     watch_length(doubt, known, condition, now_ms);
     known->last = *condition;
     known->last.cause = slice_of(NULL, 0);
-    known->trouble.is_in_doubt = condition->is_in_doubt;
-    known->trouble.has_set_aside = condition->has_set_aside;
-    copy_cause(condition->cause, known->trouble.cause);
-    if (member != NULL) {
-        member->is_in_doubt = condition->is_in_doubt;
+    if (!is_under_repair(known)) {
+        known->was_whole = true;
+        known->whole = known->last;
     }
+    known->trouble.is_in_doubt = condition->is_in_doubt;
+    known->trouble.has_postponed = condition->has_postponed;
+    known->trouble.has_set_aside = condition->has_set_aside;
+    known->trouble.is_repairing = condition->is_repairing;
+    copy_cause(condition->cause, known->trouble.cause);
+    publish(doubt, known);
     if (!known->was_told) {
-        tell(doubt, known);
+        tell(doubt, known, now_ms);
     }
 }
 
@@ -234,9 +377,12 @@ static bool reaches_all_voters(const struct doubt *doubt, uint64_t now_ms)
 
     for (unsigned i = 0; i < roster->n_peers; i++) {
         const struct roster_peer *peer = &roster->peers[i];
+        const unsigned place = place_of(doubt, peer->id);
 
-        if (peer->role == NODE_ROLE_VOTER && (!roster_is_fresh(peer, ROSTER_FRESH_MS, now_ms) ||
-                                              roster_unreached_ms(roster, peer, now_ms) != 0)) {
+        if (peer->role == NODE_ROLE_VOTER &&
+            (!roster_is_fresh(peer, ROSTER_FRESH_MS, now_ms) ||
+             roster_unreached_ms(roster, peer, now_ms) != 0 ||
+             (place < LIMIT_KNOWN_MEMBERS && is_under_repair(&doubt->peers[place])))) {
             return false;
         }
     }
@@ -248,7 +394,10 @@ static bool has_caught_up(const struct doubt *doubt)
 {
     const struct seam_view *view = doubt->options.view;
 
-    return view->leader_id != 0 && view->term == doubt->target_term &&
+    if (MUTATION(rule24_doubt_ends_early)) {
+        return view->leader_id != 0;
+    }
+    return view->leader_id != 0 && !view->lacks_own_state && view->term == doubt->target_term &&
            !knows_later_term(doubt, view->term) && view->commit_index >= doubt->target_index &&
            view->stored_index >= doubt->target_index;
 }
@@ -263,8 +412,9 @@ void doubt_tick(struct doubt *doubt, uint64_t now_ms)
     if (view->state == SEAM_LEADER) {
         end(doubt, "it is the leader");
     } else if (has_caught_up(doubt)) {
+        doubt->whole_index = doubt->target_index;
         end(doubt, "it has caught up with the leader");
-    } else if (view->leader_id != 0 || !reaches_all_voters(doubt, now_ms)) {
+    } else if (view->leader_id != 0 || is_repairing(doubt) || !reaches_all_voters(doubt, now_ms)) {
         doubt->leaderless_since_ms = 0;
     } else if (doubt->leaderless_since_ms == 0) {
         doubt->leaderless_since_ms = now_ms;
@@ -276,13 +426,17 @@ void doubt_tick(struct doubt *doubt, uint64_t now_ms)
 /* --- Elections --- */
 
 /* An entry that this node has lost, and that was committed, is in the log of another voter. A vote
- * that it has forgotten was for a term that another voter knows. */
+ * that it has forgotten was for a term that another voter knows. What a voter has said before its
+ * repair still holds, as it would if the voter had stopped. */
 static bool is_safe_with(const struct doubt *doubt, const struct doubt_peer *voter,
                          const struct seam_ballot *ballot)
 {
-    const struct frame_condition *log = &voter->last;
+    const struct frame_condition *log = &voter->whole;
 
-    return voter->was_heard && ballot->term > voter->first_term &&
+    if (MUTATION(rule24_any_candidate_safe)) {
+        return true;
+    }
+    return voter->was_whole && ballot->term > voter->first_term &&
            log->configuration_index <= doubt->options.view->configuration_index &&
            (ballot->last_term != log->last_term ? ballot->last_term > log->last_term
                                                 : ballot->last_index >= log->last_index);
@@ -292,7 +446,13 @@ bool doubt_allows(struct doubt *doubt, const struct seam_ballot *ballot)
 {
     const struct roster *roster = doubt->options.roster;
 
-    if (doubt->is_enabled && !peer_of(doubt, ballot->peer)->is_cleared) {
+    if (doubt->level >= FEATURE_LEVEL_DAMAGE && !peer_of(doubt, ballot->peer)->is_cleared) {
+        return false;
+    }
+    if (MUTATION(rule24_refilled_log_votes) && doubt->is_refilling) {
+        return true;
+    }
+    if (is_repairing(doubt)) {
         return false;
     }
     if (!is_in_doubt(doubt)) {
@@ -316,7 +476,9 @@ void doubt_init(struct doubt *doubt, const struct doubt_options *options,
     if (start == NULL) {
         return;
     }
-    doubt->is_enabled = start->is_enabled;
+    doubt->level = start->level;
+    doubt->is_refilling = start->is_refilling;
+    doubt->old_voters = start->voters;
     for (unsigned i = 0; i < start->sightings.n; i++) {
         doubt->peers[i].id = start->sightings.list[i].id;
         doubt->peers[i].seen_index = start->sightings.list[i].index;
@@ -326,9 +488,14 @@ void doubt_init(struct doubt *doubt, const struct doubt_options *options,
     }
 }
 
-void doubt_enable(struct doubt *doubt)
+void doubt_set_level(struct doubt *doubt, unsigned level)
 {
-    doubt->is_enabled = true;
+    doubt->level = level > doubt->level ? level : doubt->level;
+}
+
+void doubt_set_postponed(struct doubt *doubt, const char *cause)
+{
+    copy_cause(slice_of_string(cause), doubt->postponed);
 }
 
 void doubt_set_damage(struct doubt *doubt, const char *cause)
@@ -345,15 +512,21 @@ void doubt_describe(const struct doubt *doubt, uint64_t id, struct member_troubl
                                                : (struct member_trouble){.is_in_doubt = false};
         return;
     }
-    trouble->is_in_doubt = is_in_doubt(doubt);
-    trouble->has_set_aside = doubt->damage[0] != '\0';
-    memcpy(trouble->cause, is_in_doubt(doubt) ? doubt->reason : doubt->damage,
-           sizeof trouble->cause);
+    *trouble = (struct member_trouble){
+        .is_in_doubt = is_in_doubt(doubt),
+        .has_postponed = doubt->postponed[0] != '\0',
+        .has_set_aside = doubt->damage[0] != '\0',
+        .is_repairing = is_repairing(doubt),
+    };
+    memcpy(trouble->cause, own_cause(doubt), sizeof trouble->cause);
 }
 
 void doubt_sightings(const struct doubt *doubt, struct sightings *sightings)
 {
     *sightings = (struct sightings){.n = 0};
+    if (knows_forks(doubt)) {
+        sightings->kept = seam_kept(doubt->options.seam);
+    }
     for (unsigned i = 0; i < LIMIT_KNOWN_MEMBERS; i++) {
         if (doubt->peers[i].seen_index != 0) {
             sightings->list[sightings->n].id = doubt->peers[i].id;

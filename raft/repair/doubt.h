@@ -10,17 +10,21 @@
  * - Once it has heard all voters, the node votes for a candidate whose log is as new as all theirs.
  * - After DOUBT_LEADERLESS_MS with all voters connected, the doubt ends.
  *
+ * Neither applies while this node is under repair. A voter under repair counts as absent.
+ *
  * The same frame tells a leader that a member has lost entries, and the others what a member has
- * found on its disk. The consensus thread, or the simulator. */
+ * found on its disk and which history it has (fork.h). The consensus thread, or the simulator. */
 #ifndef HOLDFAST_RAFT_DOUBT_H
 #define HOLDFAST_RAFT_DOUBT_H
 
 #include "raft/protocols/roster.h"
+#include "raft/repair/fork.h"
 
 #define DOUBT_LEADERLESS_MS 10000U
 
-/* How far this node has seen the others. */
+/* How far this node has seen the others, and itself. */
 struct sightings {
+    struct seam_entry kept; /* seam_kept(), from feature level 6 on. */
     unsigned n;
     struct {
         uint64_t id;
@@ -28,10 +32,17 @@ struct sightings {
     } list[LIMIT_KNOWN_MEMBERS];
 };
 
+struct doubt_voters {
+    unsigned n;
+    uint64_t ids[LIMIT_MEMBERS];
+};
+
 /* What a node knows from its disk when it starts. */
 struct doubt_start {
-    bool is_enabled;             /* The cluster's feature level knows doubt. */
+    unsigned level;              /* The cluster's feature level; 0: unknown. */
     char reason[ERROR_MAX_TEXT]; /* Why it is in doubt; "": it is not. */
+    bool is_refilling;           /* The reason is that its log was set aside. */
+    struct doubt_voters voters;  /* From its identity, for as long as the log does not say. */
     struct sightings sightings;
 };
 
@@ -39,7 +50,8 @@ struct doubt_options {
     /* Borrowed. */
     struct seam *seam;
     const struct seam_view *view;
-    struct roster *roster; /* It keeps is_in_doubt of the peers. */
+    struct roster *roster;  /* It keeps what is known of the peers' troubles. */
+    unsigned feature_level; /* That this program knows. */
     void *data;
     bool (*send)(void *data, uint64_t peer, const struct frame *frame); /* As in agreement.h. */
     /* Doubt has begun for @reason, or has ended (NULL). It must be stored before this returns. */
@@ -49,13 +61,17 @@ struct doubt_options {
 struct doubt_peer {
     uint64_t id; /* 0: unused. */
     uint64_t seen_index;
-    bool is_cleared;  /* It has said how far it saw this node, or its program cannot. */
-    bool knows_frame; /* As of the current connection, ... */
-    bool was_told;    /* ... on which this node has sent one. */
+    bool is_cleared; /* It has said how far it saw this node, or its program cannot. */
+    unsigned level;  /* Of its program, as of the current connection, ... */
+    bool was_told;   /* ... on which this node has sent a frame. */
     /* From its frames since this process started. */
     bool was_heard;
     uint64_t first_term;
-    struct frame_condition last; /* Without the cause. */
+    uint64_t first_seen_index; /* How far it had seen earlier processes of this node. */
+    struct fork fork;
+    struct frame_condition last;  /* Without the cause. */
+    bool was_whole;               /* It has sent one while it was not under repair, ... */
+    struct frame_condition whole; /* ... and this is the last of those. */
     struct member_trouble trouble;
     uint64_t short_since_ms; /* Its log has been shorter than it acknowledged; 0: it is not. */
 };
@@ -63,12 +79,18 @@ struct doubt_peer {
 struct doubt {
     /* Private. */
     struct doubt_options options;
-    bool is_enabled;
+    unsigned level;                      /* The cluster's. */
     char reason[MEMBER_CAUSE_BYTES + 1]; /* "": not in doubt. */
-    char damage[MEMBER_CAUSE_BYTES + 1]; /* Why it has set data aside; "": it has none. */
-    uint64_t target_term;                /* Of the leader that had ... */
-    uint64_t target_index;               /* ... so much when they connected. */
-    uint64_t leaderless_since_ms;        /* With all voters connected; 0: it is not so. */
+    bool is_refilling;
+    struct doubt_voters old_voters;
+    uint64_t witness;                       /* Whose sighting has caused the doubt; 0: nobody's. */
+    uint64_t whole_index;                   /* The log was complete up to here when doubt ended. */
+    char postponed[MEMBER_CAUSE_BYTES + 1]; /* Damage that is not marked yet; "": there is none. */
+    char damage[MEMBER_CAUSE_BYTES + 1];    /* Why it has set data aside; "": it has none. */
+    uint64_t target_id;                     /* The leader ... */
+    uint64_t target_term;                   /* ... of this term had ... */
+    uint64_t target_index;                  /* ... so much when they connected. */
+    uint64_t leaderless_since_ms;           /* With all voters connected; 0: it is not so. */
     struct doubt_peer peers[LIMIT_KNOWN_MEMBERS];
 };
 
@@ -76,27 +98,36 @@ struct doubt {
 void doubt_init(struct doubt *doubt, const struct doubt_options *options,
                 const struct doubt_start *start);
 
-/* The cluster's feature level knows doubt. */
-void doubt_enable(struct doubt *doubt);
+/* The cluster has reached this feature level. */
+void doubt_set_level(struct doubt *doubt, unsigned level);
 
 /* Events. @peer need not be a member yet. */
-void doubt_hear_status(struct doubt *doubt, uint64_t peer, const struct frame_status *status);
-void doubt_hear(struct doubt *doubt, uint64_t peer, const struct frame_condition *condition,
-                uint64_t now_ms);
+void doubt_hear_status(struct doubt *doubt, uint64_t peer, const struct frame_status *status,
+                       uint64_t now_ms);
+void doubt_hear(struct doubt *doubt, uint64_t peer, const struct frame *frame, uint64_t now_ms);
 void doubt_peer_down(struct doubt *doubt, uint64_t peer);
 void doubt_tick(struct doubt *doubt, uint64_t now_ms);
 
 /* Send this node's condition to all peers whose programs know the frame. */
-void doubt_tell(struct doubt *doubt);
+void doubt_tell(struct doubt *doubt, uint64_t now_ms);
 
 /* May this node take part in that election? */
 bool doubt_allows(struct doubt *doubt, const struct seam_ballot *ballot);
+
+/* May Raft messages or a state pass between this node and @peer? @contradicts: it has just sent
+ * entries of another history. */
+bool doubt_allows_peer(struct doubt *doubt, uint64_t peer, bool contradicts, uint64_t now_ms);
+
+enum fork_verdict doubt_judge_forks(const struct doubt *doubt, uint64_t now_ms);
 
 /* An operator has accepted the possible loss. */
 void doubt_give_up(struct doubt *doubt);
 
 /* This node has set its data aside for @cause; NULL: not any more. */
 void doubt_set_damage(struct doubt *doubt, const char *cause);
+
+/* This node has found damage, and continues for now. */
+void doubt_set_postponed(struct doubt *doubt, const char *cause);
 
 /* Of the member @id, which may be this node. */
 void doubt_describe(const struct doubt *doubt, uint64_t id, struct member_trouble *trouble);

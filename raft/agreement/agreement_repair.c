@@ -1,0 +1,131 @@
+/* Connects doubt, forks and postponed damage (raft/repair) with the rest of agreement. */
+#include <stdio.h>
+
+#include "raft/agreement/agreement_private.h"
+#include "raft/repair/postponed.h"
+#include "storage/schema/feature.h"
+
+#define TURN_PERIOD_MS 500U /* Between two requests for a turn. */
+
+/* --- Doubt and forks --- */
+
+static void on_doubt(void *data, const char *reason)
+{
+    const struct agreement *agreement = data;
+
+    agreement->options.store_doubt(agreement->options.data, reason);
+}
+
+void agreement_open_doubt(struct agreement *agreement)
+{
+    const struct doubt_options options = {
+        .seam = agreement->seam,
+        .view = &agreement->view,
+        .roster = &agreement->roster,
+        .feature_level = agreement->options.feature_level,
+        .data = agreement,
+        .send = agreement_send,
+        .on_change = on_doubt,
+    };
+
+    doubt_init(&agreement->doubt, &options, agreement->options.doubt);
+    agreement->options.doubt = NULL; /* It was borrowed. */
+}
+
+struct doubt *agreement_doubt(struct agreement *agreement)
+{
+    return &agreement->doubt;
+}
+
+bool agreement_allows_ballot(void *data, const struct seam_ballot *ballot)
+{
+    struct agreement *agreement = data;
+
+    return doubt_allows(&agreement->doubt, ballot);
+}
+
+bool agreement_allows_peer(void *data, uint64_t peer, bool contradicts)
+{
+    struct agreement *agreement = data;
+
+    return doubt_allows_peer(&agreement->doubt, peer, contradicts, agreement->now_ms);
+}
+
+static void watch_forks(struct agreement *agreement)
+{
+    struct error error;
+
+    if (doubt_judge_forks(&agreement->doubt, agreement->now_ms) == FORK_STOPS) {
+        (void)error_set(&error, STATUS_CORRUPT, /* Reported below. */
+                        "a majority of the voters has committed other entries than this node");
+        agreement_exit(agreement, NODE_EXIT_DIVERGED, &error);
+    }
+}
+
+/* --- Postponed damage --- */
+
+void agreement_postpone_damage(struct agreement *agreement, const char *cause)
+{
+    if (agreement->postponed.status != STATUS_OK) {
+        return;
+    }
+    (void)error_set(&agreement->postponed, STATUS_CORRUPT, "%s", cause); /* Kept for later. */
+    doubt_set_postponed(&agreement->doubt, cause);
+    log_error("repair",
+              "a snapshot for another member found damage; this node keeps voting until the "
+              "cluster can do without it: %s",
+              cause);
+}
+
+void agreement_on_turn(struct agreement *agreement)
+{
+    agreement->is_asking_for_turn = false;
+    if (agreement->turn.base.status == STATUS_OK &&
+        postponed_next(&agreement->roster, agreement->now_ms) != POSTPONED_WAIT) {
+        agreement_exit(agreement, NODE_EXIT_DAMAGED_STATE, &agreement->postponed);
+    }
+}
+
+static void ask_for_turn(struct agreement *agreement)
+{
+    const struct membership_row *row = membership_find(&agreement->table, agreement->options.self);
+    struct member_change *turn = &agreement->turn;
+
+    if (row == NULL || agreement->is_asking_for_turn ||
+        agreement->now_ms - turn->base.submitted_ms < TURN_PERIOD_MS) {
+        return;
+    }
+    *turn = (struct member_change){
+        .base = {.kind = NODE_REQUEST_CHANGE, .submitted_ms = agreement->now_ms},
+        .kind = MEMBER_CHANGE_RESTART,
+    };
+    (void)snprintf(turn->name, sizeof turn->name, "%s", row->name); /* Fits. */
+    agreement->is_asking_for_turn = true;
+    change_requests_add(&agreement->change_requests, turn);
+}
+
+static void watch_postponed(struct agreement *agreement)
+{
+    enum postponed_step step;
+
+    if (agreement->postponed.status == STATUS_OK || agreement->is_closing) {
+        return;
+    }
+    if (postponed_has_successor(&agreement->roster, agreement->now_ms)) {
+        handover_try_successor(&agreement->handover, agreement->now_ms);
+    }
+    step = postponed_next(&agreement->roster, agreement->now_ms);
+    if (step == POSTPONED_STOP) {
+        agreement_exit(agreement, NODE_EXIT_DAMAGED_STATE, &agreement->postponed);
+    } else if (step == POSTPONED_ASK) {
+        ask_for_turn(agreement);
+    }
+}
+
+void agreement_watch_damage(struct agreement *agreement)
+{
+    doubt_set_level(&agreement->doubt, agreement_feature_level(agreement));
+    doubt_tick(&agreement->doubt, agreement->now_ms);
+    watch_forks(agreement);
+    watch_postponed(agreement);
+}

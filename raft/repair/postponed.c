@@ -1,0 +1,60 @@
+#include "raft/repair/postponed.h"
+
+#include "base/core/mutation.h"
+#include "raft/members/lag.h"
+
+static bool is_well(const struct roster *roster, const struct roster_peer *peer, uint64_t now_ms)
+{
+    return roster_is_fresh(peer, ROSTER_FRESH_MS, now_ms) &&
+           roster_unreached_ms(roster, peer, now_ms) == 0 && !peer->status.needs_state &&
+           !peer->is_in_doubt;
+}
+
+/* After it has restarted with a new state, a member may find that it needs a newer one. */
+static bool needed_state_lately(const struct roster_peer *peer, uint64_t now_ms)
+{
+    return peer->needed_state_ms != 0 && now_ms - peer->needed_state_ms < POSTPONED_SETTLE_MS;
+}
+
+/* The leader checks the voters too, but its answer may be old when it arrives. */
+enum postponed_step postponed_next(const struct roster *roster, uint64_t now_ms)
+{
+    uint64_t voters[LIMIT_MEMBERS];
+    bool has_donor = false;
+
+    if (MUTATION(donor_stops_at_once)) {
+        return POSTPONED_STOP;
+    }
+    if (roster->own_role == NODE_ROLE_VOTER && roster_voters(roster, voters) == 1) {
+        return POSTPONED_STOP;
+    }
+    for (unsigned i = 0; i < roster->n_peers; i++) {
+        const struct roster_peer *peer = &roster->peers[i];
+
+        if (needed_state_lately(peer, now_ms)) {
+            return POSTPONED_WAIT;
+        }
+        if (is_well(roster, peer, now_ms)) {
+            has_donor = has_donor || (!peer->has_postponed && peer->role != NODE_ROLE_SPARE);
+        } else if (peer->role == NODE_ROLE_VOTER) {
+            return POSTPONED_WAIT;
+        }
+    }
+    if (MUTATION(donors_take_turns_together) && has_donor) {
+        return POSTPONED_STOP;
+    }
+    return has_donor ? POSTPONED_ASK : POSTPONED_WAIT;
+}
+
+bool postponed_has_successor(const struct roster *roster, uint64_t now_ms)
+{
+    for (unsigned i = 0; i < roster->n_peers; i++) {
+        const struct roster_peer *peer = &roster->peers[i];
+
+        if (peer->role == NODE_ROLE_VOTER && is_well(roster, peer, now_ms) &&
+            !peer->has_postponed && peer->lag_ms < LAG_CURRENT_MS) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,327 @@
+#include "raft/repair/set_aside.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/os/file_tree.h"
+#include "base/os/files.h"
+
+#define DONE    "/set-aside"
+#define MOVING  "/set-aside.new"
+#define EXPIRED "/set-aside.old"
+#define DAMAGED "/" IDENTITY_DAMAGED
+#define LOG     "/raft"
+
+/* --- Files --- */
+
+struct path {
+    char text[PATH_MAX];
+};
+
+/* A path that is too long is refused by whatever uses it. */
+static struct path path_of(const char *directory, const char *middle, const char *entry)
+{
+    struct path path;
+
+    if ((size_t)snprintf(path.text, sizeof path.text, "%s%s%s", directory, middle, entry) >=
+        sizeof path.text) {
+        path.text[0] = '\0';
+    }
+    return path;
+}
+
+/* STATUS_NOT_FOUND only if the disk says so. */
+static enum status look(const struct path path, struct stat *facts, struct error *error)
+{
+    if (lstat(path.text, facts) == 0) {
+        return STATUS_OK;
+    }
+    return errno == ENOENT || errno == ENOTDIR ? STATUS_NOT_FOUND
+                                               : files_error("examine", path.text, error);
+}
+
+static enum status find(const struct path path, bool *exists, struct error *error)
+{
+    struct stat facts;
+    const enum status status = look(path, &facts, error);
+
+    *exists = status == STATUS_OK;
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+/* Durably. What is not there was moved before, or never existed. */
+static enum status move(const struct path from, const struct path to, struct error *error)
+{
+    enum status status;
+
+    if (rename(from.text, to.text) != 0 && errno != ENOENT) {
+        return files_error("move", from.text, error);
+    }
+    status = files_sync_parent(to.text, error);
+    return status == STATUS_OK ? files_sync_parent(from.text, error) : status;
+}
+
+static enum status make_directory(const struct path path, struct error *error)
+{
+    return mkdir(path.text, 0700) == 0 || errno == EEXIST ? files_sync_parent(path.text, error)
+                                                          : files_error("create", path.text, error);
+}
+
+static enum status remove_empty(const struct path path, struct error *error)
+{
+    return rmdir(path.text) == 0 ? files_sync_parent(path.text, error)
+                                 : files_error("remove", path.text, error);
+}
+
+static int is_entry(const struct dirent *entry)
+{
+    return strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0;
+}
+
+/* The term, the vote and the sightings stay in raft/. */
+static int is_of_log(const struct dirent *entry)
+{
+    static const char *const kept[] = {"promise", "metadata1", "metadata2", "seen"};
+
+    for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++) {
+        if (strcmp(entry->d_name, kept[i]) == 0) {
+            return 0;
+        }
+    }
+    return is_entry(entry);
+}
+
+static enum status move_entries(const struct path from, const struct path to,
+                                int (*is_chosen)(const struct dirent *entry), struct error *error)
+{
+    struct dirent **entries;
+    const int n = scandir(from.text, &entries, is_chosen, alphasort);
+    enum status status = STATUS_OK;
+
+    if (n < 0) {
+        return files_error("read", from.text, error);
+    }
+    for (int i = 0; i < n; i++) {
+        if (status == STATUS_OK) {
+            status = move(path_of(from.text, "/", entries[i]->d_name),
+                          path_of(to.text, "/", entries[i]->d_name), error);
+        }
+        free(entries[i]);
+    }
+    free((void *)entries);
+    return status;
+}
+
+/* --- What is there --- */
+
+static struct path replaced_path(const char *directory, const struct set_aside *aside)
+{
+    return path_of(directory, DONE, aside->mark.part == DATA_PART_NONE ? "/ready" : "/replaced");
+}
+
+static enum status read_moving(const char *directory, struct set_aside *aside, struct error *error)
+{
+    const struct path moving = path_of(directory, MOVING, "");
+    const enum status status =
+        identity_load_mark(moving.text, IDENTITY_DAMAGED, &aside->mark, error);
+
+    aside->stage = SET_ASIDE_MOVING;
+    return status == STATUS_OK && !aside->mark.is_set
+               ? identity_load_mark(directory, IDENTITY_DAMAGED, &aside->mark, error)
+               : status;
+}
+
+static enum status read_done(const char *directory, struct set_aside *aside, struct error *error)
+{
+    const struct path done = path_of(directory, DONE, "");
+    enum status status = identity_load_mark(done.text, IDENTITY_DAMAGED, &aside->mark, error);
+    struct stat facts;
+
+    aside->stage = SET_ASIDE_FOREIGN;
+    if (status != STATUS_OK || !aside->mark.is_set) {
+        return status;
+    }
+    status = look(replaced_path(directory, aside), &facts, error);
+    aside->stage = status == STATUS_OK ? SET_ASIDE_REPLACED : SET_ASIDE_WAITING;
+    aside->replaced_ms = status == STATUS_OK ? (uint64_t)facts.st_mtime * 1000 : 0;
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    if (look(path_of(done.text, "/state", "/data.mdb"), &facts, NULL) == STATUS_OK) {
+        aside->state_bytes = (uint64_t)facts.st_size;
+    }
+    return find(path_of(done.text, "/state", ""), &aside->has_state, error);
+}
+
+enum status set_aside_read(const char *directory, struct set_aside *aside, struct error *error)
+{
+    bool exists;
+    enum status status = find(path_of(directory, MOVING, ""), &exists, error);
+
+    *aside = (struct set_aside){.stage = SET_ASIDE_NONE};
+    if (exists) {
+        return read_moving(directory, aside, error);
+    }
+    if (status == STATUS_OK) {
+        status = find(path_of(directory, DONE, ""), &exists, error);
+    }
+    return exists ? read_done(directory, aside, error) : status;
+}
+
+/* --- Moving --- */
+
+static enum status move_log(const char *directory, struct error *error)
+{
+    const enum status status = make_directory(path_of(directory, MOVING, LOG), error);
+
+    return status == STATUS_OK ? move_entries(path_of(directory, LOG, ""),
+                                              path_of(directory, MOVING, LOG), is_of_log, error)
+                               : status;
+}
+
+/* The damage explains why the state differed, so the mark "diverged" goes too. */
+static enum status move_state(const char *directory, struct error *error)
+{
+    enum status status = file_tree_remove(directory, "/" IDENTITY_DIVERGED, error);
+
+    for (const struct data_entry *entry = data_entries; entry->path != NULL; entry++) {
+        if (status == STATUS_OK && entry->part == DATA_PART_STATE) {
+            status = move(path_of(directory, "", entry->path),
+                          path_of(directory, MOVING, entry->path), error);
+        }
+    }
+    return status;
+}
+
+/* The mark moves last and returns first, so that the offline commands refuse a directory that has
+ * only half of a part. */
+enum status set_aside_move(const char *directory, enum data_part part, struct error *error)
+{
+    const struct path moving = path_of(directory, MOVING, "");
+    enum status status = make_directory(moving, error);
+
+    if (status == STATUS_OK) {
+        status = part == DATA_PART_LOG ? move_log(directory, error) : move_state(directory, error);
+    }
+    if (status == STATUS_OK) {
+        status = move(path_of(directory, "", DAMAGED), path_of(directory, MOVING, DAMAGED), error);
+    }
+    return status == STATUS_OK ? move(moving, path_of(directory, DONE, ""), error) : status;
+}
+
+/* The node has created empty directories. They go while the stage still says so. */
+static enum status begin_undo(const char *directory, enum data_part part, struct error *error)
+{
+    const struct path done = path_of(directory, DONE, "");
+    enum status status = STATUS_OK;
+
+    for (const struct data_entry *entry = data_entries; entry->path != NULL; entry++) {
+        if (status == STATUS_OK && entry->part != DATA_PART_NONE &&
+            (part == DATA_PART_NONE || entry->part == part)) {
+            status = file_tree_remove(directory, entry->path, error);
+        }
+    }
+    if (status == STATUS_OK) {
+        status = files_sync_parent(done.text, error);
+    }
+    return status == STATUS_OK ? move(done, path_of(directory, MOVING, ""), error) : status;
+}
+
+static enum status return_log(const char *directory, struct error *error)
+{
+    const struct path log = path_of(directory, MOVING, LOG);
+    bool exists;
+    enum status status = find(log, &exists, error);
+
+    if (!exists) {
+        return status;
+    }
+    status = make_directory(path_of(directory, LOG, ""), error);
+    if (status == STATUS_OK) {
+        status = move_entries(log, path_of(directory, LOG, ""), is_entry, error);
+    }
+    return status == STATUS_OK ? remove_empty(log, error) : status;
+}
+
+enum status set_aside_undo(const char *directory, const struct set_aside *aside,
+                           struct error *error)
+{
+    const struct path moving = path_of(directory, MOVING, "");
+    enum status status = aside->stage == SET_ASIDE_MOVING
+                             ? STATUS_OK
+                             : begin_undo(directory, aside->mark.part, error);
+
+    if (status == STATUS_OK) {
+        status = move(path_of(directory, MOVING, DAMAGED), path_of(directory, "", DAMAGED), error);
+    }
+    if (status == STATUS_OK) {
+        status = return_log(directory, error);
+    }
+    if (status == STATUS_OK) {
+        status = move_entries(moving, path_of(directory, "", ""), is_entry, error);
+    }
+    return status == STATUS_OK ? remove_empty(moving, error) : status;
+}
+
+/* --- Deleting --- */
+
+enum status set_aside_note_replaced(const char *directory, const struct set_aside *aside,
+                                    struct error *error)
+{
+    const struct path path = replaced_path(directory, aside);
+    const int fd = open(path.text, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+    return fd < 0 || close(fd) != 0 ? files_error("create", path.text, error)
+                                    : files_sync_parent(path.text, error);
+}
+
+enum status set_aside_delete_data(const char *directory, bool *had_data, struct error *error)
+{
+    const struct path done = path_of(directory, DONE, "");
+    enum status status = STATUS_OK;
+
+    *had_data = false;
+    for (const struct data_entry *entry = data_entries; entry->path != NULL; entry++) {
+        bool exists = false;
+
+        if (status == STATUS_OK && entry->part != DATA_PART_NONE) {
+            status = find(path_of(done.text, "", entry->path), &exists, error);
+        }
+        if (exists) {
+            *had_data = true;
+            status = file_tree_remove(done.text, entry->path, error);
+        }
+    }
+    return status;
+}
+
+/* A clock that was ahead must not keep the data until that time has come. */
+bool set_aside_is_due(const struct set_aside *aside, uint64_t wall_ms)
+{
+    const uint64_t then_ms = aside->replaced_ms;
+
+    return aside->stage == SET_ASIDE_REPLACED &&
+           (wall_ms > then_ms ? wall_ms - then_ms : then_ms - wall_ms) >= SET_ASIDE_KEEP_MS;
+}
+
+enum status set_aside_remove(const char *directory, struct error *error)
+{
+    enum status status = set_aside_clean_up(directory, error);
+
+    if (status == STATUS_OK) {
+        status = move(path_of(directory, DONE, ""), path_of(directory, EXPIRED, ""), error);
+    }
+    return status == STATUS_OK ? set_aside_clean_up(directory, error) : status;
+}
+
+enum status set_aside_clean_up(const char *directory, struct error *error)
+{
+    return file_tree_remove(directory, EXPIRED, error);
+}

@@ -1,0 +1,109 @@
+/* What this node knows to be committed, and whether another member's entries fit it (rule 25). */
+#include "base/core/mutation.h"
+#include "raft/seam/seam_private.h"
+
+/* 0 stands for an unknown term. */
+static struct seam_entry later(struct seam_entry a, struct seam_entry b)
+{
+    return b.term != 0 && (a.term == 0 || b.index > a.index) ? b : a;
+}
+
+static struct seam_entry entry_at(const struct seam *seam, uint64_t index)
+{
+    return (struct seam_entry){.index = index, .term = seam_term_of(seam, index)};
+}
+
+static bool contains(const struct seam *seam, struct seam_entry entry)
+{
+    return entry.term != 0 && seam_term_of(seam, entry.index) == entry.term;
+}
+
+/* A log that has lost the remembered entry has no copy of it that would be worth a conflict. */
+struct seam_entry seam_kept(struct seam *seam)
+{
+    const struct seam_entry none = {.index = 0};
+    const uint64_t stored = seam->raft.last_stored;
+
+    seam_observe(seam);
+    return later(contains(seam, seam->options.kept) ? seam->options.kept : none,
+                 entry_at(seam, seam->commit_index < stored ? seam->commit_index : stored));
+}
+
+struct seam_entry seam_settled(struct seam *seam)
+{
+    const struct seam_entry state = {.index = seam->options.state_applied_index,
+                                     .term = seam->options.state_applied_term};
+    const struct seam_entry kept = seam_kept(seam);
+
+    return later(later(kept, entry_at(seam, seam->commit_index)), state);
+}
+
+/* Of an index below the settled one; 0: unknown. After a state transfer, the log may hold entries
+ * that were never committed. */
+static uint64_t committed_term(struct seam *seam, struct seam_entry settled, uint64_t index)
+{
+    if (MUTATION(rule25_uncommitted_entries_judged)) {
+        return seam_term_of(seam, index);
+    }
+    return index <= seam->commit_index || contains(seam, settled) ? seam_term_of(seam, index) : 0;
+}
+
+static bool contradicts(struct seam *seam, struct seam_entry settled, struct seam_entry entry)
+{
+    uint64_t known;
+
+    if (entry.term == 0 || settled.term == 0) {
+        return false;
+    }
+    if (entry.index >= settled.index) {
+        return entry.index == settled.index ? entry.term != settled.term
+                                            : entry.term < settled.term;
+    }
+    known = committed_term(seam, settled, entry.index);
+    return entry.term > settled.term || (known != 0 && known != entry.term);
+}
+
+bool seam_contradicts(struct seam *seam, struct seam_entry entry)
+{
+    return contradicts(seam, seam_settled(seam), entry);
+}
+
+/* Terms do not decrease, so the first entry after the settled one speaks for the rest. */
+static bool appends_other_history(struct seam *seam, struct seam_entry settled,
+                                  const struct raft_append_entries *append)
+{
+    struct seam_entry entry = {.index = append->prev_log_index, .term = append->prev_log_term};
+
+    for (unsigned i = 0; !contradicts(seam, settled, entry); i++) {
+        if (i == append->n_entries || entry.index >= settled.index) {
+            return false;
+        }
+        entry = (struct seam_entry){.index = entry.index + 1, .term = append->entries[i].term};
+    }
+    return true;
+}
+
+/* A leader from before the settled entry's term is merely deposed. */
+bool seam_is_of_other_history(struct seam *seam, const struct raft_message *message)
+{
+    const struct raft_install_snapshot *install = &message->install_snapshot;
+    const bool is_append = message->type == RAFT_APPEND_ENTRIES;
+    struct seam_entry settled;
+    uint64_t term;
+
+    if (MUTATION(rule25_contradiction_accepted)) {
+        return false;
+    }
+    if (!is_append && message->type != RAFT_INSTALL_SNAPSHOT) {
+        return false;
+    }
+    settled = seam_settled(seam);
+    term = is_append ? message->append_entries.term : install->term;
+    if (term < seam->raft.current_term || term < settled.term) {
+        return false;
+    }
+    return is_append ? appends_other_history(seam, settled, &message->append_entries)
+                     : contradicts(seam, settled,
+                                   (struct seam_entry){.index = install->last_index,
+                                                       .term = install->last_term});
+}
