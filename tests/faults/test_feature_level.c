@@ -14,8 +14,8 @@
 #include "tests/lib/load/under_load.h"
 
 #define EXIT_OUTDATED  5
-#define EARLIER_LEVEL  5
-#define LATER_LEVEL    6
+#define EARLIER_LEVEL  6
+#define LATER_LEVEL    7
 #define LEVEL          "holdfast_feature_level"
 #define JOINER         CLUSTER_NODES
 #define LOOKS_AT_LEVEL test_rounds(10, 20)
@@ -119,7 +119,7 @@ static void a_node_that_holds_back_holds_the_cluster(void **state)
     struct under_load *f = *state;
 
     f->cluster.nodes[2].extra[0] = "--feature-level";
-    f->cluster.nodes[2].extra[1] = "5";
+    f->cluster.nodes[2].extra[1] = "6";
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         under_load_install(f, i, later_program());
     }

@@ -146,9 +146,9 @@ def spoil_value(directory, text):
     return _spoil(directory / "state/data.mdb", text)
 
 
-def spoil_page(directory, text):
+def spoil_page(directory, text, state="state"):
     """Make a record beside `text` so long that reading it crashes."""
-    path = directory / "state/data.mdb"
+    path = directory / state / "data.mdb"
     for page in used_pages(path):
         if text in _read(path, page):
             flip(path, page + struct.unpack_from("<H", _read(path, page), _HEADER)[0] + 3, 4)

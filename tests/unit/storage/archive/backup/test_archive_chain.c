@@ -398,6 +398,30 @@ static void the_oldest_goes_until_the_rest_fits(void **state)
     catalog_close(&catalog);
 }
 
+static void an_abandoned_chain_goes_only_when_it_is_old_and_replaced(void **state)
+{
+    struct catalog catalog = a_catalog(3);
+    const uint64_t later = catalog_highest_index(&catalog) + 1;
+    const uint64_t expiry_ms = NOW_MS + policy.fulls_ms + policy.grace_ms;
+    struct retention_plan plan;
+
+    (void)state;
+    catalog.last_time_ms = NOW_MS;
+    assert_false(retention_plan_abandoned(&catalog, &policy, later, expiry_ms - 1, &plan));
+    assert_false(retention_plan_abandoned(&catalog, &policy, later - 1, expiry_ms, &plan));
+    assert_false(retention_plan_abandoned(&catalog, &policy, later, 0, &plan));
+    catalog.n_damaged = 1;
+    assert_false(retention_plan_abandoned(&catalog, &policy, later, expiry_ms, &plan));
+    catalog.n_damaged = 0;
+
+    catalog.fulls[1].is_pinned = true;
+    assert_true(retention_plan_abandoned(&catalog, &policy, later, expiry_ms, &plan));
+    assert_int_equal(first_delta(&catalog, &plan), catalog.n_deltas);
+    assert_true(plan.drops_full[0] && !plan.drops_full[1] && plan.drops_full[2]);
+    retention_plan_close(&plan);
+    catalog_close(&catalog);
+}
+
 static void a_pinned_full_stays(void **state)
 {
     struct catalog catalog = a_catalog(40);
@@ -639,6 +663,7 @@ int main(void)
         cmocka_unit_test(a_verification_is_in_its_name),
         cmocka_unit_test(an_incomplete_full_is_none_to_rely_on),
         cmocka_unit_test(the_oldest_goes_until_the_rest_fits),
+        cmocka_unit_test(an_abandoned_chain_goes_only_when_it_is_old_and_replaced),
         cmocka_unit_test(a_pinned_full_stays),
         cmocka_unit_test(segments_without_a_manifest_go_when_a_later_full_is_old),
         cmocka_unit_test(a_time_before_all_fulls_drops_nothing),
