@@ -13,6 +13,7 @@ client_tests = \
 	clients/python/tests/test_drafts.py \
 	clients/python/tests/test_step_replay.py \
 	clients/python/tests/test_step_rules.py \
+	clients/python/tests/test_step_vectors.py \
 	clients/python/tests/test_steps.py \
 	clients/python/tests/test_testing.py \
 	clients/python/tests/test_tokens.py \
@@ -23,10 +24,12 @@ client_tests = \
 	clients/typescript/test/chat-turn.test.js \
 	clients/typescript/test/conformance.test.js \
 	clients/typescript/test/drafts.test.js \
+	clients/typescript/test/families.test.js \
 	clients/typescript/test/histories.test.js \
 	clients/typescript/test/hooks.test.js \
 	clients/typescript/test/lock.test.js \
 	clients/typescript/test/step-replay.test.js \
+	clients/typescript/test/step-vectors.test.js \
 	clients/typescript/test/steps.test.js \
 	clients/typescript/test/testing.test.js \
 	clients/typescript/test/worker.test.js \
@@ -54,6 +57,7 @@ clients_tests = \
 	clients/python/tests/full/test_package.py \
 	clients/python/tests/full/test_pydantic_ai.py \
 	clients/python/tests/full/test_pydantic_ai_conformance.py \
+	clients/python/tests/full/test_pydantic_ai_once.py \
 	clients/python/tests/full/test_recipes.py \
 	clients/python/tests/full/test_step_property.py \
 	clients/python/tests/full/test_steps.py \

@@ -40,6 +40,11 @@ def scripted(script, name="mock"):
     return FunctionModel(respond, stream_function=stream, model_name=name)
 
 
+def agent_of(script, *capabilities, durability=None, **options):
+    capabilities = [*capabilities, durability or HoldfastDurability()]
+    return Agent(scripted(script), name="a", capabilities=capabilities, **options)
+
+
 def main():
     hf = Holdfast()
 

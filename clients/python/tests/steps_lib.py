@@ -1,11 +1,23 @@
 """What the tests of steps share."""
 
+import json
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
 
 from cluster import PATIENCE_S, until
 
 DAY_MS = 86_400_000
+VECTORS = json.loads((Path(__file__).parents[2] / "steps.json").read_bytes())
+
+
+def with_vectors(group):
+    """The test gets each member of a vector as an argument, so an unknown member fails it."""
+    members = sorted({member for vector in VECTORS[group] for member in vector} - {"name"})
+    cases = [pytest.param(*map(each.get, members), id=each["name"]) for each in VECTORS[group]]
+    return pytest.mark.parametrize(members, cases)
 
 
 class Awaitable:

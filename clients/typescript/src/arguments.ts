@@ -132,6 +132,12 @@ function findLoss(value: unknown, depth: number): [string, string] | undefined {
   return undefined
 }
 
+/** Whether objects and arrays are nested in more than `levels` levels. */
+export const isDeeper = (value: unknown, levels: number): boolean =>
+  typeof value === 'object' &&
+  value !== null &&
+  (levels === 0 || Object.values(value).some((inner) => isDeeper(inner, levels - 1)))
+
 export const json: Rule = (value, name) => {
   const isNothing = value === undefined || typeof value === 'function' || typeof value === 'symbol'
   const loss = isNothing ? ['', `is ${value === undefined ? 'undefined' : `a ${typeof value}`}`] : findLoss(value, 1)

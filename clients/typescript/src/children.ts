@@ -2,10 +2,10 @@
 import * as is from './arguments.js'
 import { NEW_TASK, alone as build } from './builders.js'
 import { call } from './call.js'
-import type { Scope } from './cluster.js'
+import { childrenOf, endChildren, endDescendants, mayHaveDescendants, optionsOf, statusOf } from './child-rows.js'
+import type { Parent } from './child-rows.js'
 import { utf8 } from './encoding.js'
 import { messageOf, unlessAbsent } from './errors.js'
-import { List } from './list.js'
 import type { RunningStep } from './step-body.js'
 import { OWN } from './step-history.js'
 import { labelOf, misuse } from './step-rules.js'
@@ -14,7 +14,6 @@ import type { ErrorFields, NewTask, Task } from './types.js'
 
 const MOST_CHILDREN = 5000
 const TASKS_PER_OPERATION = 256
-// A page's step has one effect for each child that it cancels, and one for the signal.
 const PAGE_CHILDREN = 254
 const PAGE_BYTES = 1 << 20
 const TASK_BYTES = 32 << 20
@@ -34,13 +33,10 @@ export interface ChildOutcome<Result = unknown> {
 }
 
 /** What a call of `task.children()` needs from the steps of its run. */
-export interface ChildrenHost {
+export interface ChildrenHost extends Parent {
   row: Task
-  /** Its writes are fenced. */
-  scope: Scope
-  silenced: AbortSignal
-  /** The deadline has passed, or a signal has come. */
-  isWaitOver: boolean
+  /** When the deadline passed, or a signal came. Null while the wait is open. */
+  wait_end: string | null
   isStored(step: string): boolean
   step(name: string, work: (step: RunningStep) => unknown): Promise<unknown>
 }
@@ -68,18 +64,12 @@ const checkChildren = is.listOf(
 
 const sizeOf = (outcome: ChildOutcome): number => utf8(JSON.stringify(outcome)).length + 1
 
-const wasCancelledWithParent = ({ status, error }: Task): boolean =>
-  status === 'cancelled' && error?.type === 'parent-ended'
-
-function outcomeOf(child: Task): ChildOutcome {
-  const status = hasEnded(child) && !wasCancelledWithParent(child) ? child.status : 'timed_out'
-  return {
-    id: child.id,
-    status: status as ChildOutcome['status'],
-    result: status === 'succeeded' ? (child.result ?? null) : null,
-    error: status === 'failed' ? child.error : null,
-  }
-}
+const outcomeOf = (id: string, status: ChildOutcome['status'], child?: Task): ChildOutcome => ({
+  id,
+  status,
+  result: status === 'succeeded' ? (child?.result ?? null) : null,
+  error: status === 'failed' ? (child?.error ?? null) : null,
+})
 
 function create({ row }: ChildrenHost, { key, effects }: RunningStep, tasks: readonly NewChild[]): object {
   const shared = { parent: row.id, user_id: row.user_id }
@@ -88,30 +78,36 @@ function create({ row }: ChildrenHost, { key, effects }: RunningStep, tasks: rea
   return { key, count: tasks.length }
 }
 
-/** The outcomes of these children as they are now. Undefined if the parent has to wait for some. */
+/** The final outcomes of these children: nothing of them can commit afterwards. Undefined if the parent has to wait. */
 async function read(host: ChildrenHost, name: string, ids: string[]): Promise<ChildOutcome[] | undefined> {
-  const { scope, row, isWaitOver, silenced } = host
-  const options = { deadline_ms: Infinity, signal: silenced, background: true }
-  const query = { ...options, consistency: 'linearizable', parent: row.id, values: true, limit: 500 } as const
-  const missing = new Set(ids)
-  const found = new Map<string, ChildOutcome>()
-  const cancelled: string[] = []
-  let bytes = 0
-  for await (const child of new List<Task>(scope, 'tasks', query)) {
-    if (!missing.delete(child.id)) continue
-    if (wasCancelledWithParent(child)) cancelled.push(child.id)
-    const outcome = outcomeOf(child)
-    found.set(child.id, outcome)
+  const { scope, row, wait_end } = host
+  if (wait_end !== null) await endChildren(host, row.id, ids)
+  const outcomes = new Map(ids.map((id) => [id, outcomeOf(id, 'cancelled')]))
+  const parents: string[] = []
+  const stopped: string[] = []
+  let [bytes, isComplete] = [0, true]
+  for await (const child of childrenOf(host, row.id, true, ids)) {
+    const status = statusOf(child, wait_end)
+    if (status === undefined) {
+      isComplete = false
+      if (hasEnded(child)) stopped.push(child.id)
+      continue
+    }
+    if (mayHaveDescendants(child)) parents.push(child.id)
+    const outcome = outcomeOf(child.id, status, child)
+    outcomes.set(child.id, outcome)
     if ((bytes += sizeOf(outcome)) > TASK_BYTES) {
       const remedy = 'let the children store large data elsewhere, and return a reference to it'
       throw misuse(`${labelOf('wait', name)} cannot be stored (the results exceed a task's 32 MiB): ${remedy}`)
     }
-    if (missing.size === 0) break
   }
-  const outcomes = ids.map((id) => found.get(id) ?? { id, status: 'cancelled' as const, result: null, error: null })
-  if (isWaitOver || outcomes.every(({ status }) => status !== 'timed_out')) return outcomes
-  const retry = (id: string): Promise<unknown> => call(scope, build.retryTask(id, {}), { ...options, queue: 'calls' })
-  await Promise.all(cancelled.map((id) => unlessAbsent(retry(id))))
+  if (isComplete) {
+    await endDescendants(host, parents)
+    return [...outcomes.values()]
+  }
+  if (wait_end !== null) return read(host, name, ids) // Somebody has just retried a child.
+  const options = { ...optionsOf(host), queue: 'calls' } as const
+  await Promise.all(stopped.map((id) => unlessAbsent(call(scope, build.retryTask(id, {}), options))))
   return undefined
 }
 
@@ -139,7 +135,7 @@ export async function runChildren(
   const { key, count } = Object(await host.step(name, (step) => create(host, step, tasks))) as Record<string, unknown>
   if (typeof key !== 'string' || typeof count !== 'number')
     throw misuse(`${label} has the name of a stored step that created no children: give it another name`)
-  if (isNew && count > 0 && !host.isWaitOver) return undefined
+  if (isNew && count > 0 && host.wait_end === null) return undefined
 
   // The outcomes are copied into steps, so that a later retry of a child cannot change a replay.
   const stored: ChildOutcome[] = []
@@ -154,7 +150,6 @@ export async function runChildren(
     }
     const outcomes = await host.step(step, ({ effects }) => {
       const page = takePage(unstored ?? [])
-      for (const { id, status } of page) if (status === 'timed_out') effects.tasks.cancel(id, { else: 'skip' })
       if (unstored?.length === 0) effects.tasks.signal(host.row.id, name, null, { else: 'skip' })
       return page
     })

@@ -2,6 +2,7 @@
 import * as is from './arguments.js'
 import { pathOf } from './builders.js'
 import { call } from './call.js'
+import { DEEPEST_RESULT, EFFECTS_KEPT } from './child-rows.js'
 import type { ChildOutcome, NewChild } from './children.js'
 import type { Client } from './client.js'
 import type { Cluster, Scope } from './cluster.js'
@@ -11,7 +12,7 @@ import { Fenced, HoldfastError, InvalidArgument, isInvalidRequest, messageOf } f
 import { runInside } from './hooks.js'
 import { repeatable, write, type Operation } from './operation.js'
 import type { RunningStep } from './step-body.js'
-import { failureAfterRefusal, labelOf, type StepOptions } from './step-rules.js'
+import { failureAfterRefusal, labelOf, misuse, type StepOptions } from './step-rules.js'
 import { STEPS, Steps, type Ending, type Suspension } from './steps.js'
 import {
   Fail,
@@ -324,13 +325,22 @@ export class Run {
     return sendEnd(this.#context, operation)
   }
 
+  #completion(result: unknown): Operation {
+    if (result !== undefined) is.json(result, 'result')
+    if (this.row.parent && is.isDeeper(result, DEEPEST_RESULT))
+      throw misuse(`the result of a child has more than ${DEEPEST_RESULT} levels of nesting: return it as JSON text`)
+    return this.#request('complete', { result })
+  }
+
+  /** The type `effects-kept` keeps a retried parent from starting this child again. */
+  #endOfCancelled(hasEffects: boolean): Operation {
+    return hasEffects && this.row.parent ? this.#request('fail', { error: EFFECTS_KEPT }) : this.#request('release', {})
+  }
+
   async #succeed(result: unknown): Promise<void> {
     const isCancelled = this.stop_reason === 'cancelled'
-    const end = this.#encode(() => {
-      if (result !== undefined && !isCancelled) is.json(result, 'result')
-      return isCancelled ? this.#request('release', {}) : this.#request('complete', { result })
-    })
     const effects = this.#effects.filter((_, index) => !this.#discarded?.has(index))
+    const end = isCancelled ? this.#endOfCancelled(effects.length > 0) : this.#encode(() => this.#completion(result))
     try {
       if (effects.length > 0 || isCancelled) await this.#context.completions.send([...effects, end])
       else await this.#context.complete(this, end)

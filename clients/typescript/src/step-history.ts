@@ -93,6 +93,11 @@ export class StepHistory {
     return this.#records.step.has(step)
   }
 
+  /** The value of such a record. */
+  peek(step: string): unknown {
+    return this.#records.step.get(step)?.value
+  }
+
   /** The names of those steps that begin with the prefix. */
   untaken(prefix: string): string[] {
     return [...this.#records.step.keys()].filter((name) => name.startsWith(prefix))

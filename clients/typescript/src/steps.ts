@@ -132,6 +132,10 @@ export class Steps {
     return this.#store.history
   }
 
+  warn(error: Error): void {
+    this.#host.cluster.warn(error)
+  }
+
   nextTurn(): Promise<void> {
     return this.#host.cluster.nextTurn()
   }
@@ -170,7 +174,7 @@ export class Steps {
     return this.#begin('wait', name, check, async () => {
       const host = {
         ...this.#host,
-        isWaitOver: (history.take('wait', name)?.status ?? 'waiting') !== 'waiting',
+        wait_end: history.take('wait', name)?.ended_at ?? null,
         isStored: (step: string) => history.has(step),
         step: (step: string, work: Work) => this.#replayOrExecute(step, work),
       }

@@ -104,6 +104,14 @@ def _find_loss(value: Any, depth: int) -> tuple[str, str] | None:
     return None
 
 
+def is_deeper(value: Any, levels: int) -> bool:
+    """Whether dicts and lists are nested in more than `levels` levels."""
+    if not isinstance(value, Mapping | list | tuple):
+        return False
+    members = value.values() if isinstance(value, Mapping) else value
+    return levels == 0 or any(is_deeper(each, levels - 1) for each in members)
+
+
 def json(value: Any, name: str) -> None:
     if loss := _find_loss(value, 1):
         raise InvalidArgument(name + loss[0], f"{loss[1]}, which JSON cannot hold")

@@ -188,6 +188,13 @@ class Operations:
             check.integer(0, len(self._steps) - 1)(index, "index")
             self._steps[index] = None
 
+    def _discard_all(self) -> bool:
+        """True if there were some."""
+        with self._mutex:
+            had_some = any(self._steps)
+            self._steps = [None] * len(self._steps)
+            return had_some
+
     def _seal(self) -> list[Operation]:
         with self._mutex:
             self._is_sealed = True

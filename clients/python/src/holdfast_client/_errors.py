@@ -20,6 +20,10 @@ class InvalidArgument(ValueError):
         return " ".join(self.args)
 
 
+class StepMisuse(InvalidArgument):
+    """Fails a task without a retry. Its name is the error type that both clients store."""
+
+
 class HoldfastError(Exception):
     """A call has failed. The fields of the node's problem are attributes too, such as `epoch`."""
 

@@ -28,15 +28,10 @@ from pydantic_ai.exceptions import ModelRateLimitError
 from cluster import until
 from holdfast_client import InvalidArgument, Release
 from holdfast_client.pydantic_ai import HoldfastDurability, current_step, durable, write_draft
-from pydantic_ai_lib import call, results_in, scripted
+from pydantic_ai_lib import agent_of, call, results_in, scripted
 from steps_lib import DAY_MS, ended, run, statuses, suspended, working
 
 PACKAGE = Path(__file__).parents[2]
-
-
-def agent_of(script, *capabilities, durability=None, **options):
-    capabilities = [*capabilities, durability or HoldfastDurability()]
-    return Agent(scripted(script), name="a", capabilities=capabilities, **options)
 
 
 def handler_of(agent, **options):

@@ -6,10 +6,9 @@ import { isSame } from '../chat/values.js'
 import type { Client } from '../client.js'
 import { hasEnded } from '../tasks.js'
 import type { Task } from '../types.js'
-import { fold, readEvents, type Contents, type Log, type Run } from './log.js'
-import type { Thread } from './thread.js'
-
-export type Event = { type: string } & Record<string, unknown>
+import { fold, lateResultIn, readEvents, type Log, type Run } from './log.js'
+import { NO_MESSAGES, snapshotsOf, type Event } from './snapshots.js'
+import { Correction, type Thread } from './thread.js'
 
 /** The first part of a draft is a head, and the others are events. */
 export interface DraftHead {
@@ -36,14 +35,6 @@ const ENDS: Record<string, [string, string]> = {
   STEP_STARTED: ['STEP_FINISHED', 'stepName'],
   SUBAGENT_STARTED: ['SUBAGENT_FINISHED', 'subagentRunId'],
 }
-
-const snapshotsOf = ({ messages, state }: Contents): Event[] => [
-  { type: 'MESSAGES_SNAPSHOT', messages },
-  { type: 'STATE_SNAPSHOT', snapshot: state },
-]
-
-/** A snapshot never moves a message that the page has, so this one precedes a change of order. */
-const NO_MESSAGES: Event = { type: 'MESSAGES_SNAPSHOT', messages: [] }
 
 /** Passes on the drafts of one run. */
 class Relay {
@@ -132,8 +123,13 @@ export async function* follow(
     if (log.run?.end?.outcome?.type === 'cancelled' && !isExact) yield NO_MESSAGES
   }
   if (!isExact) yield* snapshotsOf(log)
+  // An error would hide an interrupt, which the page has to answer.
+  const late = log.run?.end?.outcome?.type === 'interrupt' ? undefined : lateResultIn(sent, log)
   if (task?.status === 'failed') {
     yield { type: 'RUN_ERROR', message: task.error?.message ?? 'the run failed', code: task.error?.type }
+  } else if (late !== undefined) {
+    const message = `the result of the call ${late} came too late: send the results of parallel calls in one request`
+    yield { type: 'RUN_ERROR', message, code: 'RESULT_TOO_LATE' }
   } else {
     yield { ...(log.run?.end ?? (run && { outcome: { type: 'cancelled' } })), type: 'RUN_FINISHED', ...names }
   }
@@ -145,6 +141,7 @@ export async function* withErrors(hf: Client, events: AsyncIterable<Event>): Asy
     yield* events as AsyncIterable<BaseEvent>
   } catch (error) {
     const { message, code } = refusalFor(error, hf)
+    if (error instanceof Correction) yield* error.events as BaseEvent[]
     yield { type: 'RUN_ERROR', message, code } as BaseEvent
   }
 }

@@ -5,7 +5,8 @@ import { settingsOf, type RouteSettings } from '../chat/options.js'
 import { readJson } from '../chat/requests.js'
 import type { Client } from '../client.js'
 import { follow, withErrors } from './follow.js'
-import { Thread, inputIn, userIdOf } from './thread.js'
+import type { Event } from './snapshots.js'
+import { Correction, Thread, inputIn, userIdOf } from './thread.js'
 
 function createHandler<Req>(hf: Client, options: RouteSettings<Req>): Handle<Req> {
   const user = async (request: Req): Promise<string | undefined> => {
@@ -21,8 +22,12 @@ function createHandler<Req>(hf: Client, options: RouteSettings<Req>): Handle<Req
     const thread = new Thread(hf, context.chat_id, context.user_id, settingsOf(options, context))
     if (input === undefined) return operation === 'DELETE' ? thread.stop().then(done) : manage(thread, call)
     const isReading = input.messages.length === 0 && !input.resume?.length
-    const hasStarted = isReading ? await thread.session().then(() => false) : await thread.send(input)
-    return eventStream(hf, (closed) => withErrors(hf, follow(thread, input, hasStarted, closed)), request.signal)
+    const sending = isReading ? thread.session().then(() => false) : thread.send(input)
+    await sending.catch((error: unknown) => (error instanceof Correction ? undefined : Promise.reject(error as Error)))
+    const events = async function* (closed: AbortSignal): AsyncGenerator<Event> {
+      yield* follow(thread, input, await sending, closed)
+    }
+    return eventStream(hf, (closed) => withErrors(hf, events(closed)), request.signal)
   })
 }
 

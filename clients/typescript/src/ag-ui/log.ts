@@ -105,6 +105,14 @@ export function withCallsClosed(messages: Message[]): Message[] {
   return withResultsAfterCalls([...messages, ...results])
 }
 
+/** The id of a call for which the page has a result, after the thread has closed it as interrupted. */
+export function lateResultIn(sent: Message[], { messages }: Contents): string | undefined {
+  const results = (all: Message[]) => all.filter((message) => message.role === 'tool')
+  const closed = new Set(results(messages).flatMap(({ error, toolCallId }) => (error === INTERRUPTED ? toolCallId : [])))
+  const ids = new Set(messages.map(({ id }) => id))
+  return results(sent).find(({ id, toolCallId }) => !ids.has(id) && closed.has(toolCallId))?.toolCallId
+}
+
 /** LangGraph repeats the whole thread in its state, so storing that would take quadratic space. */
 export function storedState(state: unknown): unknown {
   const { messages, ...rest } = Object(state) as Record<string, unknown>

@@ -38,7 +38,7 @@ export function plan({ events, log, status }: Situation, input: RunAgentInput): 
   const sent = new Set(input.messages.map(({ id }) => id))
   const last = messages.findLast(({ role }) => role !== 'activity')
   const lacksLast = last !== undefined && !sent.has(last.id)
-  const isOutdated = lacksLast && (messages.some(({ id }) => sent.has(id)) || isSame(input.state ?? {}, {}))
+  const isOutdated = lacksLast && (messages.some(({ id }) => sent.has(id)) || !isSame(log.state ?? {}, {}))
   const ownState = storedState(input.state ?? log.state)
   const state = isOutdated ? log.state : ownState
 

@@ -6,7 +6,8 @@ import * as is from '../arguments.js'
 import { CHAT_OPTIONS, settingsOf, type RouteSettings } from '../chat/options.js'
 import { Refusal } from '../chat/requests.js'
 import type { Client } from '../client.js'
-import { follow, withErrors, type Event } from './follow.js'
+import { follow, withErrors } from './follow.js'
+import type { Event } from './snapshots.js'
 import { Thread, inputIn, userIdOf } from './thread.js'
 
 interface ThreadRequest {

@@ -8,12 +8,38 @@ import { lacksTitle, titleFrom } from '../chat/titles.js'
 import { sizeOf, whyUnstorable } from '../chat/values.js'
 import { hasEnded } from '../tasks.js'
 import type { Session, Task } from '../types.js'
-import { append, asJson, changes, fold, readEvents, type RunPayload } from './log.js'
+import { append, asJson, changes, fold, readEvents, type Contents, type RunPayload } from './log.js'
 import { plan, type Situation } from './plan.js'
+import { messagesSnapshot, type Event } from './snapshots.js'
 
 const MAX_PAYLOAD_BYTES = 256 * 1024
 
 export type Snapshot = Situation & { session?: Session; task?: Task }
+
+/** A refusal that is streamed after these events, because only a stream can take messages off a page. */
+export class Correction extends Refusal {
+  constructor(
+    message: string,
+    readonly events: Event[],
+  ) {
+    super(413, message, 'TOO_LARGE')
+  }
+}
+
+/** A page sends a refused message again with each later one, so it must lose that message. */
+function refusalOf(reason: string, { threadId, runId }: RunAgentInput, log: Contents, next: Contents): Refusal {
+  const known = new Set(log.messages.map(({ id }) => id))
+  const sent = next.messages.filter(({ id, role }) => role === 'user' && !known.has(id))
+  const fits = (messages: Message[]): boolean => !whyUnstorable([messages.map((data) => ({ type: 'message', data }))])
+  let kept = sent.filter((message) => fits([message]))
+  if (!fits(kept)) kept = kept.slice(-1)
+  if (kept.length === sent.length || kept.at(-1) !== sent.at(-1))
+    return new Refusal(413, `the request ${reason}`, 'TOO_LARGE')
+  return new Correction(`an earlier message ${reason}, and was removed: send your message again`, [
+    { type: 'RUN_STARTED', threadId, runId },
+    messagesSnapshot([...log.messages, ...kept]),
+  ])
+}
 
 /** CopilotKit has an anonymous owner (`''`), and one for the server (undefined). No user's id may become theirs. */
 export function userIdOf(owner: string | undefined): string {
@@ -65,7 +91,7 @@ export class Thread extends OwnedChat {
       const { threadId, runId, tools, context, forwardedProps } = input
       const payload: RunPayload = { threadId, runId, tools, context, forwardedProps, resume: next.resume }
       const reason = whyUnstorable([events, payload])
-      if (reason) throw new Refusal(413, `the request ${reason}`, 'TOO_LARGE')
+      if (reason) throw refusalOf(reason, input, log, next)
       if (sizeOf(payload) > MAX_PAYLOAD_BYTES) {
         throw new Refusal(413, 'tools, context, forwardedProps and resume exceed the limit of 256 KiB', 'TOO_LARGE')
       }

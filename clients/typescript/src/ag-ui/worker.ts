@@ -8,9 +8,10 @@ import type { Handler, RunningTask } from '../run.js'
 import { Fail } from '../task-errors.js'
 import { onAbort, within } from '../time.js'
 import type { Append, NewEvent } from '../types.js'
-import type { DraftHead, Event, RunResult } from './follow.js'
+import type { DraftHead, RunResult } from './follow.js'
 import { append, asJson, changes, fold, readEvents, storedState, withCallsClosed } from './log.js'
 import type { Contents, RunEnd, RunPayload } from './log.js'
+import type { Event } from './snapshots.js'
 
 const RESULT_BYTES = 64 * 1024
 
@@ -26,6 +27,12 @@ export interface AguiAgent {
 const DELTAS: MergeRule<Event> = {
   keyOf: ({ delta, ...rest }) => (typeof delta === 'string' ? JSON.stringify(rest) : undefined),
   merge: (first, second) => ({ ...first, delta: `${first['delta'] as string}${second['delta'] as string}` }),
+}
+
+/** After these, no connection existed. `fetch` has the code in the cause of its error. */
+function wasNotSent(error: unknown): boolean {
+  const codes = [error, (Object(error) as Error).cause].map((each) => (Object(each) as { code?: unknown }).code)
+  return codes.some((code) => code === 'ECONNREFUSED' || code === 'ENOTFOUND' || code === 'EAI_AGAIN')
 }
 
 function storable(events: NewEvent[]): NewEvent[] {
@@ -59,7 +66,10 @@ class Attempt {
   end: Event | undefined
   /** Whether the draft has all that changes the thread. */
   isExact = true
+  hasEvents = false
   readonly merger: Merger<Event>
+  /** Also ends the wait for the agent, whose promise may never settle after `abortRun()`. */
+  readonly stopper = new AbortController()
   #isAfterResult = false
   #isOver = false
   #shownState: unknown
@@ -78,13 +88,14 @@ class Attempt {
 
   onMessagesChanged = (): void => {
     // A tool that runs after a failed save could not be recorded either. The failure is thrown in close().
-    if (this.#isAfterResult) this.saver.save(this.contents()).catch(() => this.agent.abortRun())
+    if (this.#isAfterResult) this.saver.save(this.contents()).catch(() => this.stopper.abort())
   }
 
   onStateChanged = this.onMessagesChanged
 
   onEvent = ({ event: given }: { event: Event }): void => {
     if (this.#isOver) return
+    this.hasEvents = true
     const event: Event = asJson({ ...given, rawEvent: undefined, timestamp: undefined })
     const isOfState = event.type.startsWith('STATE_')
     if (!isOfState) this.#isAfterResult = event.type === 'TOOL_CALL_RESULT'
@@ -127,7 +138,7 @@ export function runWith(
       return { skipped: 'the thread has changed since this task was created' }
     const { threadId, resume: answers, ...parameters } = task.payload
     // An answer to an interrupt reaches the agent at most once.
-    const resume = answers?.length && !(Object(task.progress) as { resumed?: true }).resumed ? answers : undefined
+    const resume = answers?.length && !(Object(task.progress) as { resumed?: boolean }).resumed ? answers : undefined
     const saver = new Saver(task, log)
     if (resume === undefined) await saver.save({ ...log, messages: withCallsClosed(log.messages) })
     const agent = await create({ task })
@@ -136,10 +147,13 @@ export function runWith(
 
     Object.assign(agent, { threadId }, asJson({ messages: saver.saved.messages, state: saver.saved.state }))
     const attempt = new Attempt(agent, saver)
-    onAbort(signal, () => agent.abortRun())
+    const stopped = attempt.stopper.signal
+    onAbort(stopped, () => agent.abortRun())
+    onAbort(signal, () => attempt.stopper.abort())
     try {
-      if (!signal.aborted) await within(agent.runAgent({ ...parameters, resume }, attempt), Infinity, signal)
+      if (!signal.aborted) await within(agent.runAgent({ ...parameters, resume }, attempt), Infinity, stopped)
     } catch (error) {
+      if (resume && !attempt.hasEvents && wasNotSent(error)) await task.saveProgress({ resumed: false })
       if (attempt.end === undefined && !signal.aborted) throw error
     } finally {
       await attempt.close()

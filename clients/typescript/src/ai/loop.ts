@@ -7,6 +7,7 @@ import type { StepHistory } from '../step-history.js'
 import { labelOf, misuse } from '../step-rules.js'
 import { stepsOf, type Steps } from '../steps.js'
 import { RunEnded } from '../task-errors.js'
+import { notesOf } from './model-notes.js'
 import { acceptStoredCalls, type SchemaOwner, type ToolCall } from './stored-calls.js'
 import type { ToolParts } from './tool-parts.js'
 import { toolInStep, type Tool, type ToolPlace } from './tool-steps.js'
@@ -20,6 +21,8 @@ export interface Answer {
 interface GivenTool extends Partial<Tool>, SchemaOwner {
   needsApproval?: boolean | ((input: unknown, call: { toolCallId: string }) => unknown)
 }
+
+const REJECTED = 'This call was rejected, and has not run.'
 
 // Like the SDK's own.
 const newId = createIdGenerator({ prefix: 'aitxt', size: 24 })
@@ -35,6 +38,8 @@ export class Loop {
   #number = 0
   /** Some providers give all calls of one response the same id, so these count the uses of each step's name. */
   readonly #uses = new Map<string, number>()
+  /** By fingerprint: the steps whose answers went to another question. */
+  readonly #displaced = new Map<string, string>()
   #history: StepHistory | undefined
   /** The prefix of the tool records that must be used before the loop continues. */
   #due: string | undefined
@@ -54,19 +59,49 @@ export class Loop {
   }
 
   /** Begins a model call, and returns the name of its step. */
-  async nextModelStep(isStream: boolean): Promise<string> {
+  async nextModelStep(isStream: boolean, question: string): Promise<string> {
     this.#history = await this.#steps?.history()
-    const error = this.#unusedRecord()
-    if (error) {
-      this.#steps?.endWith(error)
-      throw new RunEnded()
-    }
+    this.#endIf(this.#unusedRecord())
     this.#restoreTools?.()
     this.#restoreTools = this.#due = undefined
     this.#uses.clear()
     this.#prefix = (isStream ? (this.#answer?.stepPrefix ?? '') : '') + this.#name
-    const name = `${this.#prefix}model/${++this.#number}`
+    const name = this.#modelStep(++this.#number)
+    this.#endIf(this.#checkQuestion(name, question))
+    return name
+  }
+
+  #modelStep(number: number): string {
+    const name = `${this.#prefix}model/${number}`
     return this.#history?.undiscarded(name) ?? name
+  }
+
+  #endIf(error: Error | undefined): void {
+    if (error === undefined) return
+    this.#steps?.endWith(error)
+    throw new RunEnded()
+  }
+
+  /** Prompts contain the time, and deployments reword them. Only a question whose answer is gone proves a mix-up. */
+  #checkQuestion(step: string, asked: string): Error | undefined {
+    const stored = notesOf(this.#history?.peek(step)).$question
+    if (stored === asked || (stored === undefined && this.#history?.positionOf(step) !== undefined)) return undefined
+    const displaced = this.#displaced.get(asked)
+    const remedy = 'give each prompt its own durable() with a name, deploy the earlier code, and retry the task'
+    if (displaced) return misuse(`${labelOf('step', displaced)} was given to another prompt: ${remedy}`)
+    if (stored === undefined) return undefined
+    if (this.#displaced.size === 0) {
+      const problem = `${labelOf('step', step)} of task ${this.#task.id} was stored for another prompt, and is replayed`
+      this.#steps?.warn(Object.assign(new Error(problem), { name: 'PromptChanged' }))
+    }
+    this.#displaced.set(stored, step)
+    return undefined
+  }
+
+  /** The next model call was shown an error for this call, which no step has produced. */
+  #wasRejected(toolCallId: string, step: string): boolean {
+    const { $errors } = notesOf(this.#history?.peek(this.#modelStep(this.#number + 1)))
+    return $errors?.includes(toolCallId) === true && this.#history?.positionOf(step) === undefined
   }
 
   /** The model has made these calls, which the SDK is about to see. */
@@ -100,10 +135,11 @@ export class Loop {
   }
 
   #wrap(tool: GivenTool): GivenTool {
-    const placeOf = (toolCallId: string): ToolPlace => ({
-      name: `${this.#prefix}tool/${this.#suffixOf('tool', toolCallId)}`,
-      round: `${this.#prefix}${this.#number}`,
-    })
+    const placeOf = (toolCallId: string): ToolPlace => {
+      const name = `${this.#prefix}tool/${this.#suffixOf('tool', toolCallId)}`
+      if (this.#wasRejected(toolCallId, name)) throw new Error(REJECTED)
+      return { name, round: `${this.#prefix}${this.#number}` }
+    }
     return {
       ...tool,
       ...(tool.execute && toolInStep(this.#task, tool as Tool, placeOf, this.#answer?.toolParts)),
@@ -121,6 +157,7 @@ export class Loop {
     if (!history?.has(name)) {
       const rule = tool.needsApproval
       if (history?.has(`${this.#prefix}tool/${suffix}`)) return isApproved
+      if (this.#wasRejected(call.toolCallId, `${this.#prefix}tool/${suffix}`)) return false
       if (!rule || (rule === true && isApproved)) return rule === true
       isNeeded = rule === true || (await rule.call(tool, input, call)) // Outside the step, because it may use steps.
     }

@@ -5,6 +5,7 @@ import { StepFailed } from '../task-errors.js'
 import { onAbort, sleep, within } from '../time.js'
 import type { Loop } from './loop.js'
 import { exceptionFor } from './model-errors.js'
+import { notesFor, removeNotes, withNotes, type PromptMessage } from './model-notes.js'
 import { relay } from './relay.js'
 import type { ToolCall } from './stored-calls.js'
 import { decode, encode } from './tagged-json.js'
@@ -22,6 +23,7 @@ interface Part {
 
 interface ModelOptions {
   abortSignal?: AbortSignal
+  prompt?: PromptMessage[]
 }
 
 export interface Model {
@@ -58,10 +60,11 @@ function noteResponse({ task, loop }: ModelCall, step: string, parts: Part[]): v
 async function modelStep<Value extends Part[] | { content: Part[] }>(
   call: ModelCall,
   isStream: boolean,
-  work: (options: Required<ModelOptions>) => Promise<Value>,
+  work: (options: ModelOptions & { abortSignal: AbortSignal }) => Promise<Value>,
 ): Promise<Value> {
   const { task, loop, options } = call
-  const name = await loop.nextModelStep(isStream)
+  const notes = notesFor(options.prompt)
+  const name = await loop.nextModelStep(isStream, notes.$question)
   const stored = await task.step(name, async () => {
     const stopper = new AbortController()
     const { signal } = stopper
@@ -69,7 +72,7 @@ async function modelStep<Value extends Part[] | { content: Part[] }>(
     try {
       const value = await within(work({ ...options, abortSignal: signal }), Infinity, signal)
       if (typeof value === 'symbol') throw signal.reason
-      return encode(value)
+      return encode(withNotes(value, notes))
     } catch (error) {
       stopper.abort(error)
       throw exceptionFor(error)
@@ -78,6 +81,7 @@ async function modelStep<Value extends Part[] | { content: Part[] }>(
     }
   })
   const value = decode<Value>(stored)
+  removeNotes(value)
   noteResponse(call, name, Array.isArray(value) ? value : (value as { content: Part[] }).content)
   return value
 }

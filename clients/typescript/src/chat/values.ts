@@ -1,4 +1,5 @@
 // JSON values on their way into a session's log.
+import { isDeeper } from '../arguments.js'
 import { utf8 } from '../encoding.js'
 
 /** Events in one append. */
@@ -8,11 +9,6 @@ export const MAX_MESSAGE_BYTES = 4 * 1024 * 1024 - 2048
 const MAX_MESSAGE_DEPTH = 64 - 6
 
 export const sizeOf = (value: unknown): number => utf8(JSON.stringify(value)).length
-
-const isDeeper = (value: unknown, levels: number): boolean =>
-  typeof value === 'object' &&
-  value !== null &&
-  (levels === 0 || Object.values(value).some((inner) => isDeeper(inner, levels - 1)))
 
 /** Why an event cannot hold this JSON value, or undefined if it can. */
 export function whyUnstorable(value: unknown): string | undefined {

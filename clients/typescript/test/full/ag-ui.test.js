@@ -3,11 +3,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 
 import { HttpAgent } from '@ag-ui/client'
-import { HoldfastChats, HoldfastRunner } from 'holdfast-client/ag-ui'
+import { HoldfastChats, HoldfastRunner, runWith } from 'holdfast-client/ag-ui'
 import { lastValueFrom, toArray } from 'rxjs'
 
 import { App, BREAK, call, fail, interrupt, never, result, say, textsOf } from '../lib/ag-ui.js'
-import { Cluster, until } from '../lib/cluster.js'
+import { Cluster, takePort, until } from '../lib/cluster.js'
 import { ODD_NAMES, erase, gate } from '../lib/integrations.js'
 
 const cluster = await Cluster.start({ size: 1 })
@@ -305,4 +305,70 @@ test('the runner honors ownerId and runId, and reports middleware once', async (
   agent.use((input, next) => next.run(input))
   for (const threadId of ['', '']) assert.match((await run({ threadId }, inputOf('A')))[0].message, /threadId is empty/)
   assert.match(reports.join(), /^the middleware of the agent "assistant" never runs[^,]*$/)
+})
+
+test('a tool result that cannot be stored ends the run, although the agent continues', async (t) => {
+  const app = await App.start(t, cluster)
+  app.script = (_, run) => (run === 1 ? [call('read'), result('read', 'x'.repeat(4_300_000)), never] : say('Hi'))
+  const page = app.page()
+  assert.match((await page.ask('A')).message, /could not store the answer/)
+  assert.equal((await page.ask('B')).type, 'RUN_FINISHED')
+})
+
+test('a thread above 10 MiB loads without its oldest large contents, and the agent gets them all', async (t) => {
+  const app = await App.start(t, cluster)
+  app.script = () => say('seen')
+  for (const letter of 'ABCD') await app.page().ask(letter.repeat(3_000_000))
+  const page = await app.open()
+  await page.ask('E')
+  const lengths = (messages) => messages.filter(({ role }) => role === 'user').map(({ content }) => content.length)
+  assert.match(page.messages[0].content, /not shown/)
+  assert.deepEqual(lengths(page.messages).slice(1), [3_000_000, 3_000_000, 3_000_000, 1])
+  assert.deepEqual(lengths(app.inputs.at(-1).messages), [...Array(4).fill(3_000_000), 1])
+})
+
+test('an approval is sent again after a refused connection', async (t) => {
+  const app = await App.start(t, cluster, { hasWorker: false })
+  const closed = `http://127.0.0.1:${await takePort()}/`
+  const urlOf = ({ payload, attempt }) => (payload.resume?.length && attempt === 1 ? closed : app.url)
+  const worker = app.hf.worker('assistant', runWith(({ task }) => new HttpAgent({ url: urlOf(task) })))
+  t.after(() => worker.close())
+  app.script = ({ resume }) => (resume ? [result('pay', 'paid'), say('Done')] : [call('pay'), interrupt('i', 'pay')])
+  const page = app.page()
+  await page.ask('A')
+  await page.answer(true)
+  await app.assertTexts(page, ['A', 'pay()', 'paid', 'Done'])
+})
+
+test("a new tab's initial state does not replace that of the thread", async (t) => {
+  const app = await App.start(t, cluster)
+  const [first, second] = [app.page(), app.page()]
+  first.setState({ todos: ['milk'] })
+  await first.ask('A')
+  second.setState({ todos: [] })
+  await second.ask('B')
+  assert.deepEqual([app.inputs[1].state, (await app.open()).state], Array(2).fill({ todos: ['milk'] }))
+})
+
+test('a refused message leaves its tab with the next request', async (t) => {
+  const app = await App.start(t, cluster)
+  const page = app.page()
+  await assert.rejects(page.ask('x'.repeat(4_300_000)), /413/)
+  assert.deepEqual([(await page.ask('A')).code, textsOf(page.messages)], ['TOO_LARGE', ['A']])
+  await page.send()
+  await app.assertTexts(page, ['A', 'A!'])
+})
+
+test('the result of a call that was closed as interrupted gets the thread and an error', async (t) => {
+  const app = await App.start(t, cluster)
+  app.script = (_, run) => (run === 1 ? [call('a'), call('b')] : say('Done'))
+  const page = app.page()
+  await page.ask('A')
+  const ends = []
+  for (const id of 'ab') {
+    page.addMessage({ id: `result-${id}`, role: 'tool', toolCallId: id, content: id })
+    ends.push((await page.send()).code)
+  }
+  assert.deepEqual([ends, app.inputs.length], [[undefined, 'RESULT_TOO_LATE'], 2])
+  await app.assertTexts(page, ['A', 'a()', 'a', 'b()', INTERRUPTED, 'Done'])
 })

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
 
 import {
   Output,
@@ -15,6 +16,7 @@ import {
   streamText,
 } from 'ai'
 import { durable, stepOf } from 'holdfast-client/ai'
+import ts from 'typescript'
 
 import { App, callIn, decide, never } from '../lib/ai-app.js'
 import { plain } from '../lib/ai-chat.js'
@@ -414,4 +416,47 @@ test('a chat says that a tool has run if its result cannot be stored', async (t)
     callIn((await app.open()).lastMessage).errorText,
     'The tool has run, but its result could not be stored.',
   )
+})
+
+test('a call that its schema rejected does not execute in a replay, although the schema now accepts it', async (t) => {
+  const [taken, booked] = [new Set([1]), []]
+  const validate = (value) => (taken.has(value.room) ? { success: false, error: new Error('taken') } : { success: true, value })
+  const inputSchema = jsonSchema({ type: 'object' }, { validate })
+  const reply = ({ results }) => {
+    const room = results.length + 1
+    const [call, end] = calls(`book/${room}`)
+    return room > 2 ? text('Done') : [{ ...call, input: JSON.stringify({ room }) }, end]
+  }
+  const { result } = await finish(t, hf, async (task) => {
+    const answer = await stream(task, reply, { book: toolOf(({ room }) => booked.push(room), { inputSchema }) }).text
+    taken.clear()
+    await task.sleep('pause', 1)
+    return answer
+  })
+  assert.deepEqual([result, booked], ['Done', [2]])
+})
+
+// A new option of the SDK fails this test. Find out whether a replay runs its code again, and say so in docs/ai.md.
+const OPTIONS = {
+  recorded: 'model tools',
+  repeats: `experimental_download experimental_onStart experimental_onStepStart experimental_onToolCallFinish
+    experimental_onToolCallStart experimental_output experimental_prepareStep experimental_repairToolCall
+    experimental_telemetry experimental_transform onAbort onChunk onError onFinish onStepFinish output prepareStep stopWhen`,
+  data: `_internal abortSignal activeTools allowSystemInMessages experimental_activeTools experimental_context
+    experimental_include experimental_toolApprovalSecret frequencyPenalty headers includeRawChunks maxOutputTokens
+    maxRetries messages presencePenalty prompt providerOptions seed stopSequences system temperature timeout toolChoice
+    topK topP`,
+}
+
+test('each option of generateText and streamText is classified', () => {
+  const file = fileURLToPath(new URL('../../node_modules/ai/dist/index.d.ts', import.meta.url))
+  const program = ts.createProgram([file], { module: ts.ModuleKind.NodeNext, types: [] })
+  const checker = program.getTypeChecker()
+  const options = checker
+    .getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file)))
+    .filter(({ name }) => name === 'generateText' || name === 'streamText')
+    .map((symbol) => checker.getTypeOfSymbol(symbol).getCallSignatures()[0].parameters[0])
+    .flatMap((parameter) => checker.getPropertiesOfType(checker.getTypeOfSymbol(parameter)))
+  const classified = Object.values(OPTIONS).join(' ').split(/\s+/)
+  assert.deepEqual([...new Set(options.map(({ name }) => name))].sort(), classified.sort())
 })

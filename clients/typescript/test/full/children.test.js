@@ -1,9 +1,10 @@
 // Child tasks at their limits, through kills, restores, imports and erasure.
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 
-import { StepFailed } from 'holdfast-client'
+import { Fail, StepFailed } from 'holdfast-client'
 
 import { Cluster, until } from '../lib/cluster.js'
 import { emptyClient, erase } from '../lib/integrations.js'
@@ -108,4 +109,22 @@ test('at feature level 4, children are refused before anything is created, and r
   const work = () => Promise.reject(new Error(`failure ${++executions}`))
   const handler = (task) => task.step('a', work, { max_attempts: 5 }).catch((e) => e instanceof StepFailed && e.message)
   assert.equal((await finish(t, hf, handler)).result, 'failure 5')
+})
+
+test("the guide's recipe repairs a family, and repeats only the failed parts", async (t) => {
+  const guide = readFileSync(new URL('../../../../docs/steps.md', import.meta.url), 'utf8')
+  const [, code] = /### Repair a family.*?```js\n(.*?)```/s.exec(guide)
+  const { report } = await import(`data:text/javascript,${encodeURIComponent(`export ${code}`)}`)
+  const executed = []
+  let isDown = true
+  serve(t, hf, 'parts', ({ payload }) => {
+    executed.push(payload)
+    if (isDown && payload === 'b') throw new Fail('outage', { retry: false })
+    return payload.toUpperCase()
+  })
+  const id = await start(t, hf, report, { payload: ['a', 'b', 'c'] })
+  await suspended(hf, id, 'repair/1')
+  isDown = false
+  await hf.tasks.signal(id, 'repair/1', true)
+  assert.deepEqual([(await hf.tasks.wait(id)).result, executed.sort().join('')], [{ a: 'A', b: 'B', c: 'C' }, 'abbc'])
 })

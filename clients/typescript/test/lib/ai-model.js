@@ -45,6 +45,16 @@ export function modelOf(reply) {
   return { specificationVersion: 'v3', provider: 'test', modelId: 'test', supportedUrls: {}, doStream }
 }
 
+/** A model for generateText(). `reply` gets the prompt, and returns the content. */
+export function generatorOf(reply) {
+  async function doGenerate({ prompt }) {
+    const content = await reply(prompt)
+    const { finishReason, usage } = finish(content.at(-1).type === 'tool-call' ? 'tool-calls' : 'stop')
+    return { content, finishReason, usage, warnings: [] }
+  }
+  return { ...modelOf(), doGenerate }
+}
+
 /** The worker's code as the first release documented it, without the SDK's own retries and logging. */
 export async function answer({ messages, signal }, reply, tools, options) {
   return streamText({

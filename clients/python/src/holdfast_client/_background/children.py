@@ -1,6 +1,5 @@
 """Child tasks. Their rows are the truth: waking the parent carries nothing, and may repeat."""
 
-import asyncio
 import math
 from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
@@ -9,24 +8,21 @@ from typing import Any
 from .. import _builders as build
 from .. import _checks as check
 from .._async.call import call_unless_absent
-from .._async.rows import AsyncRows
-from .._async.tasks import FILTERS
 from .._collector import Operations
 from .._errors import InvalidArgument
 from .._operation import Operation, encode, write
 from .._options import NewChild
 from .._rows import OWN_RECORDS, ChildOutcome, TaskRow, load
+from . import child_rows
 from .history import History
-from .records import READ
 from .run import Run
 from .step import Step
 
 MOST_CHILDREN = 5000
 TASKS_PER_OPERATION = 256
-PAGE_CHILDREN = 254  # A page has one effect for each child that it cancels, and one for the signal.
+PAGE_CHILDREN = 254
 PAGE_BYTES = 1 << 20
 TASK_BYTES = 32 << 20
-RETRIES_AT_ONCE = 64
 
 Store = Callable[[str, Any, list[Operation]], Awaitable[Any]]
 """Commits a step's value and effects, and returns the stored value."""
@@ -51,20 +47,10 @@ CHILD: check.Shape = {
 }
 
 
-def _was_cancelled_with_parent(child: TaskRow) -> bool:
-    error_type = child.error and child.error.type
-    return child.status == "cancelled" and error_type == "parent-ended"
-
-
-def _entry_of(id: str, child: TaskRow | None) -> Entry:
-    entry: Entry = {"id": id, "status": "cancelled", "result": None, "error": None}
-    if child is None:
-        return entry
-    if child.status in ("queued", "running") or _was_cancelled_with_parent(child):
-        return entry | {"status": "timed_out"}
-    if child.status == "failed":
-        return entry | {"status": "failed", "error": child.error and vars(child.error)}
-    return entry | {"status": child.status, "result": child.result}
+def _entry_of(id: str, status: str, child: TaskRow | None = None) -> Entry:
+    result = child.result if child and status == "succeeded" else None
+    error = vars(child.error) if child and child.error and status == "failed" else None
+    return {"id": id, "status": status, "result": result, "error": error}
 
 
 def _size_of(entry: Entry) -> int:
@@ -90,7 +76,7 @@ class Children:
         self._run = run
         self._history = history
         self._name = name
-        self._is_wait_over = name in history.signals
+        self._wait_end = history.wait_ends.get(name)
         self._creation = None if name in history.outcomes else self._prepare(tasks)
 
     def _prepare(self, tasks: Sequence[NewChild]) -> tuple[Any, list[Operation]]:
@@ -112,7 +98,7 @@ class Children:
             value = await store(self._name, *self._creation)
         match value:
             case {"key": str(key), "count": int(count)}:
-                must_wait = self._creation is not None and count > 0 and not self._is_wait_over
+                must_wait = self._creation is not None and count > 0 and not self._wait_end
                 return None if must_wait else await self._copy(store, key, count)
             case _:
                 problem = "is that of a stored step that created no children: choose another"
@@ -133,35 +119,34 @@ class Children:
             if unstored is None:
                 return None
             page, effects = _take_page(unstored), Operations()
-            for entry in page:
-                if entry["status"] == "timed_out":
-                    effects.tasks.cancel(entry["id"], or_skip=True)
             if not unstored:
                 effects.tasks.signal(self._run.row.id, self._name, or_skip=True)
             stored += await store(name, page, effects._seal())
         return [load(ChildOutcome, entry) for entry in stored]
 
     async def _read(self, ids: list[str]) -> deque[Entry] | None:
-        """The outcomes of these children as they are now. None if the parent has to wait."""
-        entries = {id: _entry_of(id, None) for id in ids}
-        missing, cancelled, size = set(ids), [], 0
-        filters = READ | {"parent": self._run.row.id}
-        async for child in AsyncRows(self._run.scope, "tasks", TaskRow, filters, FILTERS):
-            if child.id not in missing:
+        """Final outcomes: nothing of these children can commit afterwards. None: wait for them."""
+        scope, parent = self._run.scope, self._run.row.id
+        if self._wait_end is not None:
+            await child_rows.end_children(scope, parent, ids)
+        entries = {id: _entry_of(id, "cancelled") for id in ids}
+        parents, stopped, size, is_complete = [], [], 0, True
+        async for child in child_rows.children_of(scope, parent, True, ids):
+            if (status := child_rows.status_of(child, self._wait_end)) is None:
+                is_complete = False
+                stopped += [child.id] if child.ended_at else []
                 continue
-            missing.remove(child.id)
-            if _was_cancelled_with_parent(child):
-                cancelled.append(child.id)
-            entries[child.id] = _entry_of(child.id, child)
+            parents += [child.id] if child_rows.may_have_descendants(child) else []
+            entries[child.id] = _entry_of(child.id, status, child)
             if (size := size + _size_of(entries[child.id])) > TASK_BYTES:
                 remedy = "let the children store large data elsewhere, and return a reference to it"
                 raise InvalidArgument("results", f"exceed a task's 32 MiB: {remedy}")
-            if not missing:
-                break
-        if self._is_wait_over or all(each["status"] != "timed_out" for each in entries.values()):
+        if is_complete:
+            await child_rows.end_descendants(scope, parents)
             return deque(entries.values())
-        for first in range(0, len(cancelled), RETRIES_AT_ONCE):
-            await asyncio.gather(*map(self._retry, cancelled[first : first + RETRIES_AT_ONCE]))
+        if self._wait_end is not None:
+            return await self._read(ids)  # Somebody has just retried a child.
+        await child_rows.for_each(self._retry, stopped)
         return None
 
     async def _retry(self, id: str) -> None:

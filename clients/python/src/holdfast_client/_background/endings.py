@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from typing import Any, TypeVar
 
 from .. import _checks as check
-from .._errors import HoldfastError
+from .._errors import HoldfastError, StepMisuse
 
 NEVER_STORED = (400, 413, 414)  # Other rejections depend on the state, so a retry may succeed.
 
@@ -67,9 +67,10 @@ class Suspension:
 
 def find_error(error: BaseException, kind: type[Error]) -> Error | None:
     """The error if it is of this class, or the first such member of an exception group."""
-    if isinstance(error, BaseExceptionGroup):
-        return next(filter(None, (find_error(each, kind) for each in error.exceptions)), None)
-    return error if isinstance(error, kind) else None
+    if isinstance(error, kind):
+        return error
+    members = error.exceptions if isinstance(error, BaseExceptionGroup) else ()
+    return next(filter(None, (find_error(each, kind) for each in members)), None)
 
 
 def outcome_of_refusal(subject: str, error: HoldfastError) -> Outcome:
@@ -79,5 +80,9 @@ def outcome_of_refusal(subject: str, error: HoldfastError) -> Outcome:
         remedy = "; continue in a new task"
     elif error.status == 413:
         remedy = "; store large data elsewhere, and return a reference to it"
-    error.args = (f"{subject} was not stored: {error}{remedy}",)
-    return Outcome(error=error, is_final=is_full or error.status in NEVER_STORED)
+    if is_full or error.status in NEVER_STORED:
+        misuse = StepMisuse(subject, f"was not stored: {error}{remedy}")
+        misuse.__cause__ = error
+        return Outcome(error=misuse, is_final=True)
+    error.args = (f"{subject} was not stored: {error}",)
+    return Outcome(error=error)

@@ -2,6 +2,7 @@
 
 from collections import Counter
 from collections.abc import Iterable
+from datetime import datetime
 from typing import Any
 
 from .._rows import OWN_RECORDS, Signal, StepRecord
@@ -17,6 +18,7 @@ class History:
         """Of steps, until the handler takes them."""
         self.signals: dict[str, Signal | None] = {}
         """Of waits. None is a timeout."""
+        self.wait_ends: dict[str, datetime | None] = {}
         self.positions: dict[str, int] = {}
         """By step: the seq at which its outcome reaches the handler."""
         self.failures: Counter[str] = Counter()
@@ -30,6 +32,7 @@ class History:
         name, error = record.name, record.error
         if record.kind == "wait":
             if record.status != "waiting":
+                self.wait_ends[name] = record.ended_at
                 self.signals[name] = Signal(record.value) if record.status == "done" else None
         elif name.startswith(FAILURE):
             self._add_failure(record.value, record.seq)

@@ -10,13 +10,14 @@ from .. import _checks as check
 from .._async.call import call
 from .._cluster import Cluster, Scope
 from .._collector import Operations
-from .._errors import Fenced, HoldfastError, InvalidArgument, logger
+from .._errors import Fenced, HoldfastError, InvalidArgument, StepMisuse, logger
 from .._ids import new_id
 from .._io_async import sleep_until
 from .._operation import Operation, transaction_of, write
 from .._rows import TaskError, TaskRow
 from .._time import Backoff, now
 from .caller import Caller
+from .child_rows import DEEPEST_RESULT, EFFECTS_KEPT
 from .draft import DraftWriter
 from .endings import (
     NEVER_STORED,
@@ -131,17 +132,25 @@ class Run:
                 await self._fail(error, is_final=is_final)
                 return
         try:
-            if is_cancelled or error is not None:
+            if is_cancelled and error is None and effects and self.row.parent:
+                end = self.step("fail", error=EFFECTS_KEPT)  # A retried parent leaves it alone.
+            elif is_cancelled or error is not None:
                 own_ms = error.delay_ms if isinstance(error, Release) else None
                 end = self.step("release", delay_ms=self._delay_ms(own_ms))
             else:
-                check.json(outcome.result, "result")
-                end = self.step("complete", result=outcome.result)
+                end = self._completion(outcome.result)
             await self.commit(self, [*effects, end] if error is None else [end])
         except Exception as refusal:
             logger.warning("the outcome of task %r was rejected: %s", self.row.id, refusal)
             is_final = not isinstance(refusal, HoldfastError) or refusal.status in NEVER_STORED
             await self._fail(refusal, is_final=is_final and error is None)
+
+    def _completion(self, result: Any) -> Operation:
+        check.json(result, "result")
+        if self.row.parent and check.is_deeper(result, DEEPEST_RESULT):
+            problem = f"has more than {DEEPEST_RESULT} levels of nesting: return it as JSON text"
+            raise StepMisuse("the result of a child", problem)
+        return self.step("complete", result=result)
 
     async def _suspend(self, wait: Suspension) -> None:
         try:
@@ -150,8 +159,8 @@ class Run:
             return  # An earlier request has succeeded, or the task is no longer ours.
         except HoldfastError as refusal:
             outcome = outcome_of_refusal(f"wait {wait.name!r}", refusal)
-            logger.error("task %r failed: %s", self.row.id, refusal)
-            await self._fail(refusal, is_final=outcome.is_final)
+            logger.error("task %r failed: %s", self.row.id, outcome.error)
+            await self._fail(outcome.error or refusal, is_final=outcome.is_final)
 
     async def send(self, operation: Operation) -> None:
         await call(self.scope.unfenced(), operation, {"deadline_ms": math.inf})

@@ -11,10 +11,12 @@ import re
 from collections.abc import Callable, Coroutine, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass
 from typing import Any, NoReturn
 
 from .. import _checks as check
-from .._errors import Fenced, HoldfastError, InvalidArgument, logger
+from .._errors import Fenced, HoldfastError, InvalidArgument, StepMisuse, logger
 from .._ids import new_id
 from .._operation import Operation, encode
 from .._options import NewChild, StepKind
@@ -47,6 +49,26 @@ def steps_of(run: Run) -> "Steps":
     with run.mutex:
         run.steps = run.steps or Steps(run)
         return run.steps
+
+
+@dataclass
+class Watch:
+    has_used_task: bool = False
+    """It has begun a step or a wait, or changed `task.effects`."""
+
+
+_watch: ContextVar[Watch | None] = ContextVar("holdfast_watch", default=None)
+
+
+@contextmanager
+def watching() -> Iterator[Watch]:
+    """Observes the code in this context, and not that of parallel branches."""
+    watch = Watch()
+    token = _watch.set(watch)
+    try:
+        yield watch
+    finally:
+        _watch.reset(token)
 
 
 def _truncate(text: str, most_bytes: int) -> str:
@@ -86,6 +108,13 @@ class Steps:
         """None until the records are loaded."""
         return self._history if self._is_loaded else None
 
+    def load(self) -> Future[None] | None:
+        """Begins to load the records, once. They are loaded when the request has finished."""
+        with self._run.mutex:
+            if self._ready is None and not self._is_loaded:
+                self._ready = self._request(self._load)
+            return self._ready
+
     def is_retried(self, error: BaseException) -> bool:
         """True for the error of a step that has attempts left."""
         return any(error is each for each in self._retried)
@@ -99,8 +128,7 @@ class Steps:
         """Surrounds a step or wait. Gives the request that has to finish before it begins."""
         with self._run.mutex:
             self._check_call(kind, name, argument, retries)
-            if not self._used and not self._is_loaded:
-                self._ready = self._request(self._load)
+            self.load()
             while self._unstored:
                 self._ready = self._request(self._store_failed, self._unstored.pop(0))
             self._has_branched = self._has_branched or bool(self._pending)
@@ -268,12 +296,14 @@ class Steps:
         self._check_outside_step("task.effects", "use step.effects")
 
     def _check_outside_step(self, subject: str, remedy: str) -> None:
+        if (watch := _watch.get()) is not None:
+            watch.has_used_task = True
         if (step := enclosing_step(self._run)) is not None:
             step._is_misused = True  # It must not commit, even if it swallows the exception.
             self.misuse(subject, f"is used inside step {step.name!r}: {remedy}")
 
     def misuse(self, subject: str, reason: str) -> NoReturn:
-        error = InvalidArgument(subject, reason)
+        error = StepMisuse(subject, reason)
         self._end(Outcome(error=error, is_final=True))
         raise RunEnded(str(error)) from error
 
@@ -402,7 +432,7 @@ class Steps:
             try:
                 self._children = await children.collect(store)
             except InvalidArgument as error:
-                misuse = InvalidArgument(f"wait {wait.name!r}", f"is invalid: its {error}")
+                misuse = StepMisuse(f"wait {wait.name!r}", f"is invalid: its {error}")
                 self._end(Outcome(error=misuse, is_final=True))
             if self._children is None:
                 self._end(wait)

@@ -1,10 +1,11 @@
 """The capability that turns an agent's model calls and tool calls into steps."""
 
 from collections.abc import AsyncIterable, Awaitable, Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from contextvars import ContextVar
 from dataclasses import dataclass
-from typing import Any
+from functools import partial
+from typing import Any, cast
 from weakref import WeakKeyDictionary
 
 import pydantic_ai as ai
@@ -18,11 +19,16 @@ from .._background.run import Run
 from .._background.step import Step, enclosing_step
 from .._background.steps import steps_of
 from .._client import AsyncTask
-from .._errors import InvalidArgument
+from .._errors import InvalidArgument, logger
+from . import _outputs, _usage
 from ._errors import as_failure, restored
-from ._journal import Journal
+from ._journal import QUESTION, Journal, fingerprint_of
 
 Policy = Mapping[str, Any]
+
+LATE_TOOLSET = "$late"
+REFUSALS = {"approval_required", "model_retry", "validation_error", "tool_failed", "run_cancelled"}
+"""These outcomes discard effects. Those of `call_deferred` stay, because they start the work."""
 
 
 @dataclass
@@ -33,7 +39,8 @@ class _Scope:
 
     def journal(self, agent: str) -> Journal:
         name = agent if self.name is None else f"{self.name}/{agent}"
-        return _journals.setdefault(self.task._run, {}).setdefault(name, Journal(name))
+        journals = _journals.setdefault(self.task._run, {})
+        return journals.get(name) or journals.setdefault(name, Journal(name, self.task.id))
 
     def write(self, text: str | None) -> None:
         if text and (self.draft or self.task.session_id):
@@ -43,6 +50,7 @@ class _Scope:
 
 _journals: WeakKeyDictionary[Run, dict[str, Journal]] = WeakKeyDictionary()
 _scope: ContextVar[_Scope] = ContextVar("holdfast_durable")
+_steps_of_tool: ContextVar[list[str]] = ContextVar("holdfast_steps_of_tool")
 
 
 @contextmanager
@@ -99,27 +107,86 @@ class _Backend(engine.JournalCallableOperationBackend[Policy]):
         if isinstance(operation_id, engine.ModelRequestId):
             kind, label = "model", ""
         elif isinstance(operation_id, engine.ToolsetCallToolId):
-            kind, label = "tool", ""
-        # Parallel calls start in any order, so their steps are named by the id of the call.
-        calls = [each.tool_call_id for each in cache_key if isinstance(each, ai.RunContext)]
+            # A worker of release 0.5.0 would fail on a record `tool` that it does not use.
+            kind, label = "call" if operation_id.toolset_id == LATE_TOOLSET else "tool", ""
+        contexts = [each for each in cache_key if isinstance(each, ai.RunContext)]
         journal, steps = scope.journal(self._owner.name), steps_of(scope.task._run)
+        await journal.load(steps)
+        # Parallel calls start in any order, so their steps are named by the id of the call.
+        calls = [each.tool_call_id for each in contexts]
         name = journal.name_of(kind, "/".join(filter(None, [label, *calls])))
-
-        async def work(_: Step) -> object:
-            journal.check(steps, kind, name, is_executing=True)
-            try:
-                return await body()
-            except Exception as error:
-                if engine.is_non_retryable(error) or isinstance(error, ai.ModelAPIError):
-                    raise as_failure(error) from error
-                raise
+        journal.check_tools(steps, kind, name)
+        _steps_of_tool.get([]).append(name)
+        is_replayed = journal.has(name)
+        notes = {}
+        if kind == "model":
+            notes[QUESTION] = fingerprint_of(cast(list[ai.ModelMessage], cache_key[1]))
+            journal.check_question(steps, name, notes[QUESTION])
+            journal.has_called_model = not is_replayed
+        tool = contexts[0] if kind in ("tool", "call") else None
 
         try:
-            value = await scope.task.step(name, work, **config)
+            value = await scope.task.step(name, partial(_execute, body, tool, notes), **config)
         except StepFailed as error:
             raise restored(error) from error.__cause__
-        journal.check(steps, kind, name, is_executing=False)
+        if not isinstance(value, dict):
+            return value
+        if tool is not None and is_replayed:
+            _usage.replay(tool, value.get(_usage.USAGE))
+        is_noted = tool is not None or kind == "model"
+        return {k: v for k, v in value.items() if not (is_noted and k in (QUESTION, _usage.USAGE))}
+
+
+async def _execute(
+    body: Callable[[], Awaitable[object]],
+    tool: ai.RunContext[Any] | None,
+    notes: dict[str, str],
+    step: Step,
+) -> object:
+    try:
+        with _usage.measuring(tool) if tool else nullcontext(dict[str, Any]()) as usage:
+            value = await body()
+    except Exception as error:
+        is_of_model = isinstance(error, ai.ModelAPIError | ai.FallbackExceptionGroup)
+        if is_of_model or engine.is_non_retryable(error):
+            raise as_failure(error) from error
+        raise
+    if not isinstance(value, dict):
         return value
+    if tool and value.get("kind") in REFUSALS and step.effects._discard_all():
+        logger.warning(
+            "the tool %r has raised an exception (%s), so the effects of step %r are discarded",
+            tool.tool_name,
+            value["kind"],
+            step.name,
+        )
+    return value | notes | usage
+
+
+class _LateLeaf(ai.WrapperToolset[Any]):
+    @property
+    def id(self) -> str:
+        return LATE_TOOLSET
+
+
+@dataclass
+class _InSteps(ai.WrapperToolset[Any]):
+    """A toolset that Pydantic AI does not hand to the engine: a late one, or one of a new class."""
+
+    owner: "HoldfastDurability"
+
+    async def call_tool(
+        self,
+        name: str,
+        tool_args: dict[str, Any],
+        ctx: ai.RunContext[Any],
+        tool: ai.ToolsetTool[Any],
+    ) -> Any:
+        owner, toolset = self.owner, self.wrapped
+        if owner.records(tool.tool_def, ctx.tool_call_id):
+            # It is built for each call, because a run can replace its toolsets at each turn.
+            toolset = owner._build_function_toolset(cast(Any, _LateLeaf(toolset)))
+        return await toolset.call_tool(name, tool_args, ctx, tool)
 
 
 class HoldfastDurability(engine.BaseDurabilityCapability[Any]):
@@ -144,6 +211,7 @@ class HoldfastDurability(engine.BaseDurabilityCapability[Any]):
             model=model_step or {}, tool=tool_step or {}, event={}, capability={}
         )
         self.writes_draft = options.get("event_stream_handler") is write_draft
+        self._reported_tools: set[str] = set()
 
     @property
     def in_durable_context(self) -> bool:
@@ -156,8 +224,64 @@ class HoldfastDurability(engine.BaseDurabilityCapability[Any]):
         if not self.in_durable_context:
             return await super().wrap_run(ctx, handler=handler)
         scope = _scope.get()
-        with scope.journal(self.name).running(steps_of(scope.task._run)):
+        async with scope.journal(self.name).running(steps_of(scope.task._run)):
             return await super().wrap_run(ctx, handler=handler)
+
+    def records(self, tool: ai.ToolDefinition, call_id: str | None) -> bool:
+        """Whether this call is meant to be a step."""
+        return (
+            self.in_durable_context
+            and tool.durable is not False
+            and _scope.get().journal(self.name).is_recorded("call", call_id or "")
+        )
+
+    def get_wrapper_toolset(self, toolset: ai.AbstractToolset[Any]) -> ai.AbstractToolset[Any]:
+        toolset = super().get_wrapper_toolset(toolset) or toolset
+        if not self.in_durable_context:
+            return toolset
+        return toolset.visit_and_replace(lambda leaf: _InSteps(leaf, self))  # Not the engine's own.
+
+    async def wrap_tool_execute(
+        self,
+        ctx: ai.RunContext[Any],
+        *,
+        call: ai.ToolCallPart,
+        tool_def: ai.ToolDefinition,
+        args: Any,
+        handler: Any,
+    ) -> Any:
+        steps: list[str] = []
+        token = _steps_of_tool.set(steps)
+        try:
+            result = await super().wrap_tool_execute(
+                ctx, call=call, tool_def=tool_def, args=args, handler=handler
+            )
+        finally:
+            _steps_of_tool.reset(token)
+        _steps_of_tool.get([]).extend(steps)
+        if self.in_durable_context:
+            _usage.note_tool_call(ctx)
+        is_own = tool_def.tool_kind is not None  # Loading a capability, for one, has to repeat.
+        is_expected = is_own or steps or not self.records(tool_def, call.tool_call_id)
+        if not is_expected and tool_def.name not in self._reported_tools:
+            self._reported_tools.add(tool_def.name)
+            logger.warning(
+                "the tool %r of agent %r has run without a step, so each replay runs it again: "
+                "move it to one of the agent's toolsets, or give it durable=False",
+                tool_def.name,
+                self.name,
+            )
+        return result
+
+    async def wrap_output_process(
+        self, ctx: ai.RunContext[Any], *, output_context: Any, output: Any, handler: Any
+    ) -> Any:
+        has_code = output_context.has_function or getattr(ctx.agent, "_output_validators", True)
+        if not (has_code and self.in_durable_context) or ctx.partial_output:
+            return await handler(output)
+        scope = _scope.get()
+        journal = scope.journal(self.name)
+        return await _outputs.process_once(scope.task, journal, ctx, lambda: handler(output))
 
     async def after_model_request(
         self, ctx: ai.RunContext[Any], *, request_context: Any, response: ai.ModelResponse

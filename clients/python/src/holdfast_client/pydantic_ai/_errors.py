@@ -22,6 +22,13 @@ def as_failure(error: Exception) -> Fail:
 def restored(failure: StepFailed) -> StepFailed:
     """The same failure, which is also an instance of its class in Pydantic AI, for fallbacks."""
     known = getattr(exceptions, failure.type, None)
+    if known is exceptions.FallbackExceptionGroup:  # Its members are not stored.
+        members = [ModelAPIError("", failure.message)]
+        group: StepFailed = known.__new__(
+            type(failure.type, (StepFailed, known), {}), failure.message, members
+        )
+        vars(group).update(vars(failure))
+        return group
     if not (isinstance(known, type) and issubclass(known, AgentRunError | UserError)):
         return failure
     status = re.match(r"status_code: (\d+)", failure.message)

@@ -1,12 +1,33 @@
 """Names an agent's steps in one run of a task, and detects a replay that takes another path."""
 
+import asyncio
 import hashlib
 import re
 from collections import Counter
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager
+from typing import Any
 
+from pydantic_ai import ModelMessage, TextContent, UserPromptPart
+
+from .._background.history import History
 from .._background.steps import Steps
+from .._errors import logger
+
+QUESTION = "$question"
+"""The member of a model's record with the fingerprint of its prompt."""
+
+
+def fingerprint_of(messages: Sequence[ModelMessage]) -> str:
+    """Of the text in the last user message."""
+    parts = (part for message in reversed(messages) for part in reversed(message.parts))
+    content = next((part.content for part in parts if isinstance(part, UserPromptPart)), "")
+    texts = [
+        each if isinstance(each, str) else each.content
+        for each in ([content] if isinstance(content, str) else content)
+        if isinstance(each, str | TextContent)
+    ]
+    return hashlib.sha256("\n".join(texts).encode(errors="replace")).hexdigest()[:16]
 
 
 def _short(text: str, most: int) -> str:
@@ -16,52 +37,99 @@ def _short(text: str, most: int) -> str:
 
 
 class Journal:
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, task_id: str) -> None:
         self._prefix = _short(name, 48)
+        self._task_id = task_id
         self.has_called_model = False
         """Whether the latest model call was executed, and not replayed."""
+        self.is_old = False
+        """Release 0.5.0 has run this agent, so a call without a record may have executed."""
         self._is_running = False
         self._turn = 0  # The number of model calls.
         self._counts = Counter[str]()
         self._used: set[str] = set()
+        self._history = History()
         self._stored: dict[tuple[str, int], set[str]] | None = None  # By kind and turn.
+        self._displaced: dict[str, str] = {}  # By fingerprint: steps that went to another prompt.
 
-    @contextmanager
-    def running(self, steps: Steps) -> Iterator[None]:
+    @asynccontextmanager
+    async def running(self, steps: Steps) -> AsyncIterator[None]:
         """Parallel runs would get each other's stored responses."""
         if self._is_running:
             remedy = "put each run into its own durable(task, name=...)"
             steps.misuse(f"agent {self._prefix!r}", f"runs twice at the same time: {remedy}")
         self._is_running = True
         try:
+            await self.load(steps)
             yield
         finally:
             self._is_running = False
+
+    async def load(self, steps: Steps) -> None:
+        if steps.history is None and (loading := steps.load()) is not None:
+            await asyncio.wait([asyncio.wrap_future(loading)])
+        if self._stored is not None:
+            return
+        # Without a history, the run has ended, and the next step says so.
+        self._history, self._stored = steps.history or History(), {}
+        for name in self._history.positions:
+            if found := re.match(rf"{re.escape(self._prefix)}/(model|tool|call)/(\d+)", name):
+                kind = "model" if found[1] == "model" else "tool"
+                self._stored.setdefault((kind, int(found[2])), set()).add(name)
+                value = self.peek(name) if kind == "model" else None
+                self.is_old |= isinstance(value, dict) and QUESTION not in value
+
+    def has(self, name: str) -> bool:
+        """Whether an earlier run has stored the outcome of this step."""
+        return name in self._history.positions
+
+    def peek(self, name: str) -> Any:
+        """The value of such a step, until it is replayed."""
+        return (outcome := self._history.outcomes.get(name)) and outcome.result
+
+    def is_recorded(self, kind: str, label: str) -> bool:
+        """Whether a call of a kind that release 0.5.0 did not record has to be a step."""
+        return not self.is_old or self.has(self._first_name_of(kind, label))
+
+    def _first_name_of(self, kind: str, label: str) -> str:
+        return f"{self._prefix}/{kind}/{self._turn}" + (label and f"/{_short(label, 60)}")
 
     def name_of(self, kind: str, label: str) -> str:
         """The names of models and tools are left out, so a deployment can change them."""
         if kind == "model":
             self._turn, self.has_called_model = self._turn + 1, False
-        name = f"{self._prefix}/{kind}/{self._turn}" + (label and f"/{_short(label, 60)}")
+        name = self._first_name_of(kind, label)
         self._counts[name] += 1
         name += f"#{self._counts[name]}" if self._counts[name] > 1 else ""
         self._used.add(name)
         return name
 
-    def check(self, steps: Steps, kind: str, name: str, is_executing: bool) -> None:
-        """Fails the task if a changed tool would repeat a call, or execute a rejected one.
+    def check_question(self, steps: Steps, name: str, asked: str) -> None:
+        """Prompts contain the time, and deployments reword them, so a difference only warns.
 
-        The records must be loaded, as they are when a step executes or has returned.
+        A mix-up is proved when a question is asked whose answer another one has received.
         """
-        if self._stored is None:
-            self._stored = {}
-            for each in steps.history.positions if steps.history else ():
-                if found := re.match(rf"{re.escape(self._prefix)}/(model|tool)/(\d+)", each):
-                    self._stored.setdefault((found[1], int(found[2])), set()).add(each)
+        stored = (self.peek(name) or {}).get(QUESTION)
+        if stored == asked or (stored is None and self.has(name)):
+            return
+        if displaced := self._displaced.get(asked):
+            remedy = (
+                "give each prompt its own durable(task, name=...), deploy the earlier code, and "
+                "retry the task"
+            )
+            steps.misuse(f"step {displaced!r}", f"was given to another prompt: {remedy}")
+        if stored is not None:
+            if not self._displaced:
+                problem = "step %r of task %r was stored for another prompt, and is replayed"
+                logger.warning(problem, name, self._task_id)
+            self._displaced[stored] = name
+
+    def check_tools(self, steps: Steps, kind: str, name: str) -> None:
+        """Fails the task if a changed tool would repeat a call, or execute a rejected one."""
+        stored = self._stored or {}
         remedy = "its tool or approval has changed. Deploy the earlier code, and retry the task"
         if kind == "model":
-            self.has_called_model |= is_executing
-            for skipped in self._stored.get(("tool", self._turn - 1), set()) - self._used:
+            for skipped in stored.get(("tool", self._turn - 1), set()) - self._used:
                 steps.misuse(f"step {skipped!r}", f"was executed, but not replayed: {remedy}")
-        elif kind == "tool" and is_executing and ("model", self._turn + 1) in self._stored:
+        elif kind != "other" and not self.has(name) and ("model", self._turn + 1) in stored:
             steps.misuse(f"step {name!r}", f"was not executed in an earlier run: {remedy}")

@@ -1,0 +1,130 @@
+"""Records what a tool or an output function adds to `ctx.usage`, for a replay to add too."""
+
+import copy
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from decimal import Decimal
+from typing import Any
+
+from pydantic import TypeAdapter
+from pydantic_ai import RunContext, RunUsage
+
+USAGE = "$usage"
+
+_CODEC = TypeAdapter(RunUsage)
+
+
+class _Details(dict[str, int]):
+    def __init__(self, shared: RunUsage, added: RunUsage) -> None:
+        super().__init__(shared.details)
+        self._shared, self._added = shared, added
+
+    def __setitem__(self, name: str, value: int) -> None:
+        change = RunUsage(details={name: value - self._shared.details.get(name, 0)})
+        self._added.incr(change)
+        _explain(self._shared, change)
+        self._shared.details[name] = value
+        super().__setitem__(name, value)
+
+
+class _View(RunUsage):
+    """Shares the members of the run's usage, and sums the changes that are made through it.
+
+    Limits therefore apply to the whole run, and parallel tools do not count each other's usage.
+    """
+
+    __slots__ = ("_added", "_shared")
+    _added: RunUsage
+    _shared: RunUsage
+
+    def __init__(self, shared: RunUsage, added: RunUsage) -> None:
+        for name, value in ("__dict__", vars(shared)), ("_shared", shared), ("_added", added):
+            object.__setattr__(self, name, value)
+
+    def __getattribute__(self, name: str) -> Any:
+        if name == "details":
+            return _Details(self._shared, self._added)
+        return super().__getattribute__(name)
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        is_count = isinstance(value, int | float | Decimal)
+        if is_count and (change := value - (getattr(self._shared, name, 0) or 0)):
+            outputs = _outputs.get(id(vars(self._shared)))
+            for usage in [self._added, outputs.explained] if outputs else [self._added]:
+                setattr(usage, name, (getattr(usage, name, 0) or 0) + change)
+        setattr(self._shared, name, value)
+
+    def __eq__(self, other: object) -> bool:
+        return self._shared == other
+
+    __hash__ = RunUsage.__hash__
+
+    def __copy__(self) -> RunUsage:
+        return copy.copy(self._shared)
+
+    def __reduce_ex__(self, _: object) -> tuple[Any, ...]:
+        return copy.copy, (self._shared,)
+
+
+@dataclass
+class _Outputs:
+    """The output functions that are running with one usage."""
+
+    explained: RunUsage
+    """The usage without what these have added."""
+    count: int = 0
+
+
+_outputs: dict[int, _Outputs] = {}  # By the id of the members, which views share.
+
+
+def _explain(shared: RunUsage, change: RunUsage) -> None:
+    if outputs := _outputs.get(id(vars(shared))):
+        outputs.explained.incr(change)
+
+
+def _members_for(added: RunUsage) -> dict[str, Any]:
+    if not (added.has_values() or added.unmeasured_requests):
+        return {}
+    return {USAGE: _CODEC.dump_python(added, mode="json", exclude_defaults=True)}
+
+
+@contextmanager
+def measuring(ctx: RunContext[Any]) -> Iterator[dict[str, Any]]:
+    """`ctx` belongs to one tool call. After the block, the dict has the members for its record."""
+    shared, added, members = ctx.usage, RunUsage(), dict[str, Any]()
+    ctx.usage = _View(shared, added)
+    try:
+        yield members
+    finally:
+        ctx.usage = shared
+    members |= _members_for(added)
+
+
+@contextmanager
+def measuring_output(ctx: RunContext[Any]) -> Iterator[dict[str, Any]]:
+    """An output function gets another `ctx`, so it is charged what no parallel tool has added."""
+    shared, members = ctx.usage, dict[str, Any]()
+    outputs = _outputs.setdefault(id(vars(shared)), _Outputs(copy.deepcopy(shared)))
+    outputs.count += 1
+    try:
+        yield members
+        added = shared - outputs.explained
+        outputs.explained.incr(added)
+        members |= _members_for(added)
+    finally:
+        outputs.count -= 1
+        if outputs.count == 0:
+            del _outputs[id(vars(shared))]
+
+
+def note_tool_call(ctx: RunContext[Any]) -> None:
+    """Pydantic AI has counted a successful call, as it does in a replay too."""
+    _explain(ctx.usage, RunUsage(tool_calls=1))
+
+
+def replay(ctx: RunContext[Any], stored: object) -> None:
+    if stored is not None:
+        ctx.usage.incr(change := _CODEC.validate_python(stored))
+        _explain(ctx.usage, change)
