@@ -123,8 +123,9 @@ export async function* follow(
     if (log.run?.end?.outcome?.type === 'cancelled' && !isExact) yield NO_MESSAGES
   }
   if (!isExact) yield* snapshotsOf(log)
-  // An error would hide an interrupt, which the page has to answer.
-  const late = log.run?.end?.outcome?.type === 'interrupt' ? undefined : lateResultIn(sent, log)
+  // An error would hide an interrupt, which the page has to answer. A result beside an answer is only its copy.
+  const hasInterrupt = log.run?.end?.outcome?.type === 'interrupt' || Boolean(input.resume?.length)
+  const late = hasInterrupt ? undefined : lateResultIn(sent, log)
   if (task?.status === 'failed') {
     yield { type: 'RUN_ERROR', message: task.error?.message ?? 'the run failed', code: task.error?.type }
   } else if (late !== undefined) {

@@ -108,7 +108,8 @@ test("a replay has the same outputs and errors, and only a successful tool's eff
   assert.deepEqual(runs, Array(2).fill({ look: output, fail: 'RangeError: no', count: 2 }))
   assert.deepEqual([result, preliminary[0], (await hf.items.get(id)).value], ['Done', 1, 2])
   const [{ value }] = await hf.tasks.steps(id, { kind: 'step', name: 'model/2', values: true }).toArray()
-  assert.deepEqual(value, text('Done'))
+  const notes = { $question: '6cc8519b91584e8b', $errors: ['fail/é'] }
+  assert.deepEqual(value, [...text('Done').slice(0, -1), { ...text().at(-1), ...notes }])
   assert.throws(() => stepOf({ toolCallId: 'look' }), { argument: 'options' })
 })
 
