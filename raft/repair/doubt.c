@@ -103,8 +103,7 @@ enum fork_verdict doubt_judge_forks(const struct doubt *doubt, uint64_t now_ms)
 static void tell(struct doubt *doubt, struct doubt_peer *peer, uint64_t now_ms)
 {
     const bool has_history =
-        knows_forks(doubt) || (peer->level >= FEATURE_LEVEL_REPAIR &&
-                               doubt->options.feature_level >= FEATURE_LEVEL_REPAIR);
+        peer->level >= FEATURE_LEVEL_REPAIR && doubt->options.feature_level >= FEATURE_LEVEL_REPAIR;
     const struct seam_entry settled = seam_settled(doubt->options.seam);
     struct frame frame = {.type = has_history ? FRAME_CONDITION_HISTORY : FRAME_CONDITION};
     struct seam_view view;

@@ -170,6 +170,9 @@ void distance_check_calm(struct cluster *cluster, uint64_t ms)
     int leader;
 
     await_restarted(cluster, ms);
+    if (cluster->last_level < FEATURE_LEVEL) {
+        cluster_run(cluster, 2000); /* Readiness waits 5 s for a level that a dead node prevents. */
+    }
     leader = cluster_leader(cluster);
     SIM_EXPECT(cluster->sim, leader >= 0, "%s", "a calm cluster has no leader");
     if (leader < 0) {
