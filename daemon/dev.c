@@ -78,6 +78,7 @@ static char **node_environment(const struct dev *dev)
             append_pointer(&list, *entry);
         }
     }
+    append_pointer(&list, OPTIONS_DEV_VARIABLE "=1");
     append_pointer(&list, files_join(notify, dev->sockets.notify.sun_path));
     append_pointer(&list, NULL);
     return (void *)list.data;

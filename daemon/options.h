@@ -13,6 +13,9 @@
 #include "base/core/error.h"
 #include "base/os/log.h"
 
+/* Set for the node that --dev starts. It is not a setting. */
+#define OPTIONS_DEV_VARIABLE "HOLDFASTD_DEV_NODE"
+
 enum options_action { OPTIONS_RUN, OPTIONS_HELP, OPTIONS_VERSION, OPTIONS_CHECK, OPTIONS_DEV };
 
 /* Strings are owned by the struct, and NULL where not set. Addresses are HOST:PORT, IPv6 hosts in

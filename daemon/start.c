@@ -273,7 +273,7 @@ static bool find_identity_before_repair(const struct options *options, struct id
     const struct repair_options repair = start_repair_options(options);
     struct identity_cluster *cluster = memory_new(sizeof *cluster); /* Large for a stack. */
     struct error why_not;
-    const bool is_found = repair_is_next(&repair, NULL, clock_wall_ms(), &why_not) &&
+    const bool is_found = repair_is_next(&repair, NULL, &why_not) &&
                           identity_read(repair.directory, identity, cluster, NULL) == STATUS_OK;
 
     free(cluster);

@@ -14,6 +14,7 @@ libraftroom_a_SOURCES = \
 	raft/agreement/agreement_reads.c \
 	raft/agreement/agreement_repair.c \
 	raft/agreement/agreement_status.c \
+	raft/agreement/agreement_time.c \
 	raft/agreement/agreement_watch.c \
 	raft/agreement/batch.c raft/agreement/batch.h \
 	raft/agreement/change_requests.c raft/agreement/change_requests.h \

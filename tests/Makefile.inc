@@ -248,6 +248,7 @@ faults_scripts = \
 	tests/faults/platform/test_platform \
 	tests/faults/platform/test_regions \
 	tests/faults/platform/test_regions_without_tls \
+	tests/faults/platform/test_clocks \
 	tests/faults/platform/test_forks \
 	tests/faults/platform/test_offline_damage \
 	tests/faults/platform/test_repair \
@@ -418,6 +419,7 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/node.c \
 	tests/sim/pairs.c tests/sim/pairs.h \
 	tests/sim/repair_cases.c tests/sim/repair_cases.h \
+	tests/sim/time_cases.c tests/sim/time_cases.h \
 	tests/sim/repairs.c tests/sim/repairs.h \
 	tests/sim/run.c tests/sim/run.h \
 	tests/sim/scenarios.c tests/sim/scenarios.h \

@@ -260,13 +260,15 @@ static enum status find_again(struct api_thread *thread, struct view *view,
     return status;
 }
 
-/* Has the user's token expired by the cluster's time? */
+/* Has the user's token expired? The clock is that of user_tokens_set_time(). */
 static bool has_ended(struct api_thread *thread, const struct view *view,
                       const struct access_grant *grant)
 {
-    uint64_t now_ms = api_node_status(thread)->time_ms;
+    const struct node_status *status = api_node_status(thread);
+    uint64_t now_ms =
+        status->time_ms > view->state->time_ms ? status->time_ms : view->state->time_ms;
 
-    now_ms = now_ms > view->state->time_ms ? now_ms : view->state->time_ms;
+    now_ms = status->majority_ms != 0 ? status->majority_ms : now_ms;
     return grant->expires_at_ms > 0 && jwt_has_expired(grant->expires_at_ms, now_ms);
 }
 

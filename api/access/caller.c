@@ -121,7 +121,8 @@ static enum status find_user(const struct request *request, struct view *view, s
     if (thread->user_tokens == NULL) {
         thread->user_tokens = user_tokens_create();
     }
-    user_tokens_set_time(thread->user_tokens, api_node_status(thread)->time_ms);
+    user_tokens_set_time(thread->user_tokens, api_node_status(thread)->majority_ms,
+                         api_node_status(thread)->time_ms);
     status = user_tokens_find(thread->user_tokens, view, token, &user, error);
     if (status == STATUS_OK) {
         *caller = (struct caller){.name = user.issuer,

@@ -131,6 +131,11 @@ static void append_member(struct buffer *text, const struct node_status *status,
     render_member_number(text, ",\"lag\":", member->lag);
     render_member_number(text, ",\"lag_ms\":", member->lag_ms);
     append_if_known(text, ",\"round_trip_ms\":", member->round_trip_ms);
+    if (member->clock_offset_ms == NODE_CLOCK_UNKNOWN) {
+        buffer_append_string(text, ",\"clock_offset_ms\":null");
+    } else {
+        buffer_append_format(text, ",\"clock_offset_ms\":%" PRId64, member->clock_offset_ms);
+    }
     append_if_known(text, ",\"last_contact_ms\":", member->last_contact_ms);
     append_if_known(text, ",\"free_disk_bytes\":", member->free_disk_bytes);
     buffer_append_string(text, member->healthy ? ",\"healthy\":true}" : ",\"healthy\":false}");

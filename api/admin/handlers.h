@@ -38,6 +38,7 @@ void members_post(struct request *request);
 void member_patch(struct request *request);
 void member_delete(struct request *request);
 void transfer_post(struct request *request);
+void time_post(struct request *request);
 
 /* snapshot.c */
 void snapshot_get(struct request *request);

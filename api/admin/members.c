@@ -23,6 +23,7 @@
 #include "base/os/clock.h"
 #include "base/text/grammar.h"
 #include "base/text/hex.h"
+#include "base/text/timestamp.h"
 #include "raft/members/membership.h"
 #include "storage/json/document.h"
 #include "storage/schema/feature.h"
@@ -86,9 +87,14 @@ static void answer_change(struct request *request, const struct member_change *c
     if (is_done) {
         response.status = membership_is_addition(change->kind) ? 201 : 200;
     }
-    append_string(&response.body, "{\"name\":", change->name);
-    buffer_append_format(&response.body, ",\"id\":\"%016" PRIx64 "\",\"done\":%s", change->id,
-                         is_done ? "true" : "false");
+    if (change->kind == MEMBER_CHANGE_ACCEPT_TIME) {
+        buffer_append_format(&response.body, "{\"stepped\":%s",
+                             change->was_agreed ? "true" : "false");
+    } else {
+        append_string(&response.body, "{\"name\":", change->name);
+        buffer_append_format(&response.body, ",\"id\":\"%016" PRIx64 "\"", change->id);
+    }
+    buffer_append_format(&response.body, ",\"done\":%s", is_done ? "true" : "false");
     if (is_done) {
         buffer_append_string(&response.body, ",\"detail\":null}");
     } else {
@@ -511,6 +517,34 @@ static enum status read_transfer(struct input *input, struct member_change *chan
     return status == STATUS_OK ? take_name(input, object, "to", false, change->name) : status;
 }
 
+static enum status read_time(struct input *input, struct member_change *change)
+{
+    static const char *const names[] = {"date", NULL};
+    static const char *const none[] = {NULL};
+    char noon[sizeof TIMESTAMP_EXAMPLE];
+    const json_t *object;
+    const json_t *date;
+    enum status status = input_allow(input, none);
+
+    if (status == STATUS_OK) {
+        status = input_object(input, true, NULL, &object);
+    }
+    if (status == STATUS_OK) {
+        status = fields_allow(input, object, "", names);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    date = json_object_get(object, "date");
+    if (json_string_length(date) == strlen("YYYY-MM-DD") &&
+        snprintf(noon, sizeof noon, "%sT12:00:00Z", json_string_value(date)) > 0 &&
+        timestamp_parse(noon, &change->from)) {
+        return STATUS_OK;
+    }
+    return input_refuse_body(input, PROBLEM_INVALID_FIELD, "/date",
+                             "date must be today's date in the form YYYY-MM-DD");
+}
+
 /* A new node has an invitation instead of a token. Otherwise, this answers whoever may not change
  * members. */
 static bool is_allowed(struct request *request, const struct changing *changing)
@@ -564,4 +598,9 @@ void member_delete(struct request *request)
 void transfer_post(struct request *request)
 {
     run(request, MEMBER_CHANGE_TRANSFER, read_transfer);
+}
+
+void time_post(struct request *request)
+{
+    run(request, MEMBER_CHANGE_ACCEPT_TIME, read_time);
 }

@@ -34,6 +34,7 @@ struct refused_token {
 };
 
 struct user_tokens {
+    uint64_t majority_ms;
     struct known_issuers issuers;
     uint64_t now_ms;
     uint64_t missed_revision;
@@ -209,16 +210,20 @@ static enum status verify(struct user_tokens *tokens, const struct question *que
 
 /* --- Asking --- */
 
-void user_tokens_set_time(struct user_tokens *tokens, uint64_t now_ms)
+void user_tokens_set_time(struct user_tokens *tokens, uint64_t majority_ms, uint64_t now_ms)
 {
+    tokens->majority_ms = majority_ms;
     tokens->now_ms = now_ms;
 }
 
-/* A view that the leader has confirmed knows best. */
+/* Without the majority clock, a view that the leader has confirmed knows best. */
 static uint64_t time_now(const struct user_tokens *tokens, const struct view *view)
 {
     uint64_t now_ms = view->now_ms != 0 ? view->now_ms : tokens->now_ms;
 
+    if (tokens->majority_ms != 0) {
+        return tokens->majority_ms;
+    }
     return now_ms > view->state->time_ms ? now_ms : view->state->time_ms;
 }
 

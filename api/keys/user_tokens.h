@@ -27,9 +27,9 @@ struct user {
 struct user_tokens *user_tokens_create(void);
 void user_tokens_destroy(struct user_tokens *tokens); /* Accepts NULL. */
 
-/* The cluster's time now (node_status.time_ms), before each user_tokens_find(): that of the state
- * stands still while nobody writes. */
-void user_tokens_set_time(struct user_tokens *tokens, uint64_t now_ms);
+/* Before each user_tokens_find(): node_status.majority_ms and time_ms. Issuers date their tokens by
+ * real clocks, so cluster time counts only while the majority clock is 0. */
+void user_tokens_set_time(struct user_tokens *tokens, uint64_t majority_ms, uint64_t now_ms);
 
 /* Whose JSON Web Token is @text? STATUS_NOT_FOUND: none that an issuer of this cluster has to do
  * with: the header is meant for somebody else. STATUS_PERMISSION: it is refused. Both say why in

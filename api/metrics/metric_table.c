@@ -94,6 +94,9 @@ const struct metric metric_table[] = {
     {"holdfast_clock_offset_seconds", "gauge", METRIC_NODE, FROM_MS(node.clock_offset_ms),
      .help =
          "How far the cluster's time is ahead of the voters' clocks; negative if it is behind."},
+    {"holdfast_time_held", "gauge", METRIC_NODE, VALUE(node.is_time_held),
+     .help = "1 if the voters' clocks are more than 7 days ahead of cluster time, which then waits "
+             "for an operator's consent."},
     {"holdfast_raft_log_append_seconds", "summary", METRIC_NODE,
      TIMED(node.log_appends, node.log_append_nanoseconds),
      .help = "Time to append to this node's log, including the flush to disk."},
@@ -115,6 +118,10 @@ const struct metric metric_table[] = {
      FROM_MS(node.members[0].round_trip_ms), .labels = "member",
      .help = "Shortest of the last ten round trips from this node to the member, in whole "
              "milliseconds. Absent until one is measured."},
+    {"holdfast_member_clock_offset_seconds", "gauge", METRIC_MEMBERS,
+     FROM_MS(node.members[0].clock_offset_ms), .labels = "member",
+     .help = "How far the member's clock is ahead of the majority of the voters' clocks; negative "
+             "if it is behind. Absent while it is not known."},
 
     {.section = "Writes and reads"},
     {"holdfast_pending_commands", "gauge", METRIC_NODE, VALUE(node.pending_commands),

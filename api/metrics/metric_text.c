@@ -36,7 +36,8 @@ static const char *role_label(const struct node_member *member)
 static void write_member(const struct metric *metric, const struct node_member *member,
                          const void *value, struct buffer *text)
 {
-    if (metric->form == METRIC_U64 && *(const uint64_t *)value == UINT64_MAX) {
+    if ((metric->form == METRIC_U64 && *(const uint64_t *)value == UINT64_MAX) ||
+        (metric->form == METRIC_I64 && *(const int64_t *)value == NODE_CLOCK_UNKNOWN)) {
         return; /* Not measured yet. */
     }
     buffer_append_format(text, "%s{member=\"%s\"", metric->name, member->name);

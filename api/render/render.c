@@ -324,7 +324,8 @@ void render_erasure(struct buffer *text, const struct erasure_row *row, uint64_t
     render_literal(text, "}}");
 }
 
-bool render_row(struct buffer *text, const struct operation_result *operation, unsigned level)
+bool render_row(struct buffer *text, const struct operation_result *operation, unsigned level,
+                uint64_t schedule_time_ms)
 {
     switch (operation->row_kind) {
     case ROW_NONE:
@@ -360,7 +361,7 @@ bool render_row(struct buffer *text, const struct operation_result *operation, u
     case ROW_BULK:
         RENDER_DECODED(bulk_row, render_bulk(text, &row));
     case ROW_SCHEDULE:
-        RENDER_DECODED(schedule_row, render_schedule(text, &row));
+        RENDER_DECODED(schedule_row, render_schedule(text, &row, schedule_time_ms));
     case ROW_CLAIMED:
         RENDER_DECODED(claimed_row, render_claimed(text, &row));
     case ROW_ERASURE:

@@ -45,7 +45,8 @@ void render_erasure(struct buffer *text, const struct erasure_row *row, uint64_t
 
 /* The row of a result as its JSON, with the members of the feature level @level; ROW_NONE gives
  * nothing. False if the row is damaged. */
-bool render_row(struct buffer *text, const struct operation_result *operation, unsigned level);
+bool render_row(struct buffer *text, const struct operation_result *operation, unsigned level,
+                uint64_t schedule_time_ms);
 
 /* In the list of results of a transaction: how one begins (@etag 0: none), and the member for what
  * a GET has found. */

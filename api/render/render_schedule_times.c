@@ -2,11 +2,10 @@
 
 #include "api/render/render.h"
 #include "base/core/limits.h"
-#include "base/os/clock.h"
 #include "base/os/cron.h"
 
 /* As cron_next(). The row has no time while it is paused, or until the leader has found it. */
-static enum status find_next(const struct schedule_row *row, uint64_t *next_ms)
+static enum status find_next(const struct schedule_row *row, uint64_t now_ms, uint64_t *next_ms)
 {
     struct cron cron;
     enum status status;
@@ -16,8 +15,7 @@ static enum status find_next(const struct schedule_row *row, uint64_t *next_ms)
         return row->next_at_ms == LIMIT_TIME_MS ? STATUS_END : STATUS_OK;
     }
     status = cron_parse(row->cron, row->id, &cron, NULL);
-    return status == STATUS_OK ? cron_next(&cron, row->time_zone, clock_wall_ms(), next_ms)
-                               : status;
+    return status == STATUS_OK ? cron_next(&cron, row->time_zone, now_ms, next_ms) : status;
 }
 
 static void append_lines(struct buffer *text, struct slice lines)
@@ -34,11 +32,11 @@ static void append_lines(struct buffer *text, struct slice lines)
     }
 }
 
-void render_schedule_times(struct buffer *text, const struct schedule_row *row)
+void render_schedule_times(struct buffer *text, const struct schedule_row *row, uint64_t now_ms)
 {
     struct buffer warnings = BUFFER_EMPTY;
     uint64_t next_ms = 0;
-    enum status status = find_next(row, &next_ms);
+    enum status status = find_next(row, now_ms, &next_ms);
 
     cron_find_warnings(row->cron, &warnings);
     if (status == STATUS_END) {

@@ -6,6 +6,6 @@
 #include "storage/schema/tasks/rows.h"
 
 /* Append "next_at", "last_at" and "warnings", each with a comma before it. */
-void render_schedule_times(struct buffer *text, const struct schedule_row *row);
+void render_schedule_times(struct buffer *text, const struct schedule_row *row, uint64_t now_ms);
 
 #endif

@@ -218,7 +218,7 @@ static void render_scheduled_task(struct buffer *text, const struct new_task *ta
     buffer_append_byte(text, '}');
 }
 
-void render_schedule(struct buffer *text, const struct schedule_row *row)
+void render_schedule(struct buffer *text, const struct schedule_row *row, uint64_t now_ms)
 {
     struct new_task task;
 
@@ -229,7 +229,7 @@ void render_schedule(struct buffer *text, const struct schedule_row *row)
         render_scheduled_task(text, &task);
     }
     render_member_bool(text, ",\"paused\":", row->is_paused);
-    render_schedule_times(text, row);
+    render_schedule_times(text, row, now_ms);
     render_member_number(text, ",\"revision\":", row->revision);
     render_member_time_or_null(text, ",\"created_at\":", row->created_at_ms);
     buffer_append_byte(text, '}');

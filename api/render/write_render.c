@@ -343,7 +343,8 @@ static bool render_one(const struct request *request, enum write_answer answer,
         render_location(request, operation, response);
     }
     return operation->outcome == OUTCOME_NO_CONTENT ||
-           render_row(&response->body, operation, api_feature_level(request->thread));
+           render_row(&response->body, operation, api_feature_level(request->thread),
+                      api_schedule_time_ms(request->thread));
 }
 
 /* As a request gives it: JSON as it is, or bytes. */
@@ -371,7 +372,7 @@ static void render_skipped(struct buffer *text, const struct operation_result *o
 
 /* What follows the status and the tag. */
 static bool render_result_body(struct buffer *text, const struct operation_result *operation,
-                               unsigned level)
+                               struct api_thread *thread)
 {
     switch (operation->row_kind) {
     case ROW_NONE:
@@ -387,11 +388,12 @@ static bool render_result_body(struct buffer *text, const struct operation_resul
             return true;
         }
         buffer_append_string(text, ",\"body\":");
-        return render_row(text, operation, level);
+        return render_row(text, operation, api_feature_level(thread), api_schedule_time_ms(thread));
     }
 }
 
-static bool render_results(const struct result *result, unsigned level, struct response *response)
+static bool render_results(const struct result *result, struct api_thread *thread,
+                           struct response *response)
 {
     struct operation_result operation;
     struct slice walk = result->operations;
@@ -405,7 +407,7 @@ static bool render_results(const struct result *result, unsigned level, struct r
     while (result_next(&walk, &operation)) {
         render_result_head(text, is_first, outcome_http_status(operation.outcome), operation.etag);
         is_first = false;
-        if (!render_result_body(text, &operation, level)) {
+        if (!render_result_body(text, &operation, thread)) {
             return false;
         }
         buffer_append_byte(text, '}');
@@ -449,7 +451,7 @@ void write_render(const struct request *request, enum write_answer answer, struc
         return;
     }
     is_good = answer == WRITE_ANSWER_RESULTS
-                  ? render_results(&result, api_feature_level(request->thread), response)
+                  ? render_results(&result, request->thread, response)
                   : render_one(request, answer, &first, response);
     if (!is_good) {
         render_damaged(response);

@@ -57,9 +57,6 @@ static unsigned warnings_of(struct node *node, const struct node_status *status,
 {
     unsigned count = 0;
 
-    if (llabs(status->clock_offset_ms) > NODE_CLOCK_OFFSET_WARNING_MS) {
-        warnings[count++] = "clock-offset";
-    }
     if (archives_lag_ms(node, status) > ARCHIVES_LAG_WARNING_MS) {
         warnings[count++] = "archive-behind";
     }

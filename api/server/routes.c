@@ -122,6 +122,7 @@ const struct route routes[] = {
     {.pattern = "/v1/cluster/members/{name}",
      .patch = {member_patch, RIGHT_ADMIN},
      .delete = {member_delete, RIGHT_ADMIN}},
+    {.pattern = "/v1/cluster/time", .post = {time_post, RIGHT_ADMIN}},
     {.pattern = "/v1/cluster/transfer", .post = {transfer_post, RIGHT_ADMIN}},
     {.pattern = "/v1/whoami", .get = {whoami_get, RIGHT_FREE}},
     {.pattern = "/livez", .get = {livez_get, RIGHT_FREE}, .local = true},

@@ -22,3 +22,10 @@ unsigned api_feature_level(struct api_thread *thread)
 {
     return api_node_status(thread)->feature_level;
 }
+
+uint64_t api_schedule_time_ms(struct api_thread *thread)
+{
+    const struct node_status *status = api_node_status(thread);
+
+    return status->majority_ms == 0 ? status->time_ms : node_schedule_time_ms(status);
+}

@@ -11,4 +11,7 @@ const struct node_status *api_node_status(struct api_thread *thread);
 /* The cluster's feature level (storage/schema/feature.h) according to that status. */
 unsigned api_feature_level(struct api_thread *thread);
 
+/* node_schedule_time_ms(), or node_status.time_ms while that is not known. */
+uint64_t api_schedule_time_ms(struct api_thread *thread);
+
 #endif

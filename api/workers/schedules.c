@@ -5,6 +5,7 @@
 #include "api/render/page.h"
 #include "api/render/render.h"
 #include "api/render/render_tasks.h"
+#include "api/thread/node_status.h"
 #include "api/thread/reads.h"
 #include "api/workers/handlers.h"
 #include "api/workers/schedule_fields.h"
@@ -99,7 +100,7 @@ static void look_up(struct request *request, struct view *view)
         page_fail(request, view, status);
         return;
     }
-    render_schedule(&response.body, &row);
+    render_schedule(&response.body, &row, api_schedule_time_ms(request->thread));
     page_respond_row(request, view, row.revision, &response);
 }
 
@@ -125,7 +126,7 @@ static bool add_row(void *data, const struct schedule_row *row)
     if (!page_begin_row(page)) {
         return false;
     }
-    render_schedule(&page->response.body, row);
+    render_schedule(&page->response.body, row, api_schedule_time_ms(page->request->thread));
     return page_end_row(page);
 }
 

@@ -4,11 +4,13 @@
 #include <string.h>
 
 #include "api/input/params.h"
+#include "api/thread/node_status.h"
 #include "base/os/clock.h"
 #include "base/text/grammar.h"
 #include "base/text/timestamp.h"
 #include "base/text/utf8.h"
 #include "base/text/uuid.h"
+#include "raft/protocols/cluster_time.h"
 
 const struct outline task_fields_one_outline[] = {OUTLINE_TEXT("payload"), {0}};
 const struct outline task_fields_outline[] = {
@@ -53,6 +55,7 @@ static enum status take_time(const struct place *place, const struct task_field 
                              uint64_t *time_ms)
 {
     const json_t *value = place_get(place, field->name);
+    const struct node_status *node;
     int64_t ms;
 
     if (!json_is_string(value) || !timestamp_parse_signed(json_string_value(value), &ms)) {
@@ -60,10 +63,15 @@ static enum status take_time(const struct place *place, const struct task_field 
                             "must be a time with a UTC offset, like " TIMESTAMP_EXAMPLE,
                             "; for a local time, append its offset, like +01:00");
     }
-    *time_ms = ms < 0 ? 0 : (uint64_t)ms;
-    return *time_ms <= field->most
-               ? STATUS_OK
-               : refuse_field(place, field, "must be before the year 10000 in UTC", "");
+    if (ms > (int64_t)field->most) {
+        return refuse_field(place, field, "must be before the year 10000 in UTC", "");
+    }
+    /* The caller means a time on real clocks, but the task waits by cluster time. */
+    node = api_node_status(place->input->request->thread);
+    *time_ms =
+        cluster_time_translate(ms < 0 ? 0 : (uint64_t)ms, node->majority_ms, node->clock_offset_ms);
+    *time_ms = *time_ms < field->most ? *time_ms : field->most;
+    return STATUS_OK;
 }
 
 static struct slice make_id(struct input *input)

@@ -24,6 +24,7 @@
     X(conflict_searched_one_by_one)                                                                \
     X(donor_stops_at_once)                                                                         \
     X(donors_take_turns_together)                                                                  \
+    X(earlier_of_two_followed)                                                                     \
     X(entries_sent_again)                                                                          \
     X(event_ids_forgotten)                                                                         \
     X(expires_early)                                                                               \
@@ -34,6 +35,8 @@
     X(follower_never_full)                                                                         \
     X(forked_witness_believed)                                                                     \
     X(handover_without_waiting)                                                                    \
+    X(held_time_slews)                                                                             \
+    X(jump_read_at_tick)                                                                           \
     X(keys_forgotten)                                                                              \
     X(lane_overfilled)                                                                             \
     X(leader_never_waits)                                                                          \
@@ -51,6 +54,8 @@
     X(proposer_never_full)                                                                         \
     X(read_round_never_given_up)                                                                   \
     X(record_depends_on_node)                                                                      \
+    X(restart_ends_hold)                                                                           \
+    X(restore_consent_reused)                                                                      \
     X(revision_not_taken)                                                                          \
     X(rewind_leaves_one)                                                                           \
     X(rule10_earlier_table)                                                                        \
@@ -80,7 +85,10 @@
     X(set_aside_deleted_early)                                                                     \
     X(settled_too_early)                                                                           \
     X(slow_disk_leads_on)                                                                          \
+    X(stamp_during_jump)                                                                           \
     X(state_depends_on_node)                                                                       \
+    X(step_by_own_clock)                                                                           \
+    X(step_unbounded)                                                                              \
     X(task_epoch_ignored)                                                                          \
     X(task_epoch_stays)                                                                            \
     X(term_discarded)                                                                              \

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -236,4 +237,12 @@ enum status files_repair(const char *to, struct error *error)
     }
     free(old);
     return status;
+}
+
+enum status files_set_time(int fd, uint64_t time_ms, const char *path, struct error *error)
+{
+    const struct timespec times[2] = {{.tv_nsec = UTIME_OMIT},
+                                      {.tv_sec = (time_t)(time_ms / 1000)}};
+
+    return futimens(fd, times) == 0 ? STATUS_OK : files_error("set the time of", path, error);
 }

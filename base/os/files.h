@@ -60,4 +60,8 @@ MUST_USE enum status files_sync_parent(const char *path, struct error *error);
 MUST_USE enum status files_replace(const char *from, const char *to, struct error *error);
 MUST_USE enum status files_repair(const char *to, struct error *error);
 
+/* Set the time of the last change, in milliseconds since 1970. @path is for the error. */
+MUST_USE enum status files_set_time(int fd, uint64_t time_ms, const char *path,
+                                    struct error *error);
+
 #endif

@@ -283,13 +283,31 @@ groups:
           runbook_url: docs/runbooks.md#holdfastsentry
 
       - alert: HoldfastClock
-        expr: max by (job, namespace) (abs(holdfast_clock_offset_seconds)) > 5
+        expr: max by (job, namespace) (abs(holdfast_clock_offset_seconds) unless holdfast_time_held == 1) > 5
         for: 10m
         labels:
           severity: ticket
         annotations:
           summary: The node clocks and the cluster time differ by {{ $value | humanizeDuration }}.
           runbook_url: docs/runbooks.md#holdfastclock
+
+      - alert: HoldfastMemberClock
+        expr: max by (job, namespace, member) (abs(holdfast_member_clock_offset_seconds)) > 10
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: The clock of {{ $labels.member }} differs from the majority by {{ $value | humanizeDuration }}.
+          runbook_url: docs/runbooks.md#holdfastmemberclock
+
+      - alert: HoldfastTimeHeld
+        expr: max by (job, namespace) (holdfast_time_held) == 1
+        for: 1m
+        labels:
+          severity: page
+        annotations:
+          summary: The clocks are more than 7 days ahead of cluster time, so expiry and schedules are late.
+          runbook_url: docs/runbooks.md#holdfasttimeheld
 
       - alert: HoldfastQuota
         expr: max by (job, namespace) (holdfast_quota_used_ratio) > 0.9

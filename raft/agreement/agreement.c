@@ -425,6 +425,7 @@ void agreement_flush(struct agreement *agreement, uint64_t now_ms)
                      agreement->options.executor_queued_bytes(agreement->options.data));
     agreement_observe(agreement);
     expire(agreement);
+    agreement_flush_time(agreement);
     if (agreement->view.state == SEAM_LEADER) {
         agreement_maintain(agreement);
     }
@@ -550,7 +551,7 @@ struct agreement *agreement_open(const struct agreement_options *options, struct
     open_state_check(agreement);
     agreement_open_doubt(agreement);
     open_handover(agreement);
-    cluster_time_init(&agreement->time, options->state_time_ms, now_ms);
+    agreement_open_time(agreement);
     agreement_open_members(agreement);
     agreement_listen(agreement);
     return agreement;

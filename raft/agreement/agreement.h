@@ -72,6 +72,8 @@ struct agreement_options {
     uint64_t unexecuted_bytes;    /* 0: LIMIT_UNEXECUTED_BYTES. */
     uint64_t state_applied_index; /* What the state holds at start (storage/machine/machine.h) ... */
     uint64_t state_time_ms;       /* ... and its time: the cluster's time never goes back. */
+    uint64_t restored_ms; /* When the state was restored, if no entry has changed it since; or 0. */
+    bool never_holds_time; /* Cluster time takes steps of any length. */
     const uint64_t *state_hash;   /* Its hash, two words, copied; NULL: not known. */
     unsigned target_voters;       /* Up to so many of those that join get a vote; 0: 3. */
     const char *leader_zones;     /* Where the leader should be, borrowed; NULL: anywhere. */
@@ -85,6 +87,7 @@ struct agreement_options {
     bool begins_closed;           /* In a new cluster, requests without a token may do nothing. */
     const struct doubt_start *doubt; /* Read by agreement_open(); NULL: nothing is known. */
     void *data;
+    uint64_t (*read_wall_ms)(void *data); /* This machine's clock. */
     void (*store_doubt)(void *data, const char *reason); /* As doubt_options.on_change. */
     /* Queue @frame towards @peer on its control connection; copied. False if there is none: the
      * frame is lost. */
@@ -126,7 +129,7 @@ void agreement_postpone_damage(struct agreement *agreement, const char *cause);
  * the agreement as @data. */
 bool agreement_allows_peer(void *data, uint64_t peer, bool contradicts);
 
-/* Events. @now_ms is monotonic time; @wall_ms is the machine's clock. */
+/* Events. @now_ms is monotonic time. */
 /* Takes @request, whose kind is set, until it is answered; that may be at once. */
 void agreement_request(struct agreement *agreement, struct node_request *request, uint64_t now_ms);
 /* A frame arrived from @peer, which proved that it is that member. */
@@ -147,8 +150,7 @@ void agreement_peer_sending(struct agreement *agreement, uint64_t peer,
 /* Work came back from the executor: executed or durable. */
 void agreement_executed(struct agreement *agreement, struct applied *work, uint64_t now_ms);
 /* Every 10 ms or so. @free_disk_bytes of this node's data directory. */
-void agreement_tick(struct agreement *agreement, uint64_t now_ms, uint64_t wall_ms,
-                    uint64_t free_disk_bytes);
+void agreement_tick(struct agreement *agreement, uint64_t now_ms, uint64_t free_disk_bytes);
 
 /* Members. The table was read from the state; copied. Agreement does nothing with older ones than
  * it has. */

@@ -139,6 +139,7 @@ static bool propose_one(struct agreement *agreement)
         return false; /* It stays, for the next turn or, with another leader, for nothing. */
     }
     proposer_proposed(proposer, index, agreement->now_ms);
+    agreement_time_proposed(agreement, index);
     return true;
 }
 
@@ -171,12 +172,13 @@ void agreement_propose(struct agreement *agreement)
 
     agreement->is_gathering = false;
     if (agreement->view.state != SEAM_LEADER || agreement->changes.is_quiet ||
-        agreement->view.commit_index < agreement->view.barrier_index ||
-        !agreement_knows_time(agreement) || !knows_genesis(agreement) ||
+        agreement->view.applied_index < agreement->view.barrier_index ||
+        !cluster_time_is_running(&agreement->time) || !knows_genesis(agreement) ||
         is_executor_full(agreement)) {
         return;
     }
     while (proposer_has_room(proposer) && (proposer->bytes > 0 || !proposer->has_begun ||
+                                           agreement_has_unstamped_time(agreement) ||
                                            proposer_is_idle(proposer, agreement->now_ms))) {
         if (proposer_gathers(proposer, agreement->now_ms) ||
             proposer_delays(proposer, backlog_delay_ms(&agreement->backlog, agreement->now_ms),
@@ -185,7 +187,7 @@ void agreement_propose(struct agreement *agreement)
             agreement->is_gathering = proposer->n_in_flight == 0 || proposer->interval_ms != 0;
             return;
         }
-        if (!propose_one(agreement)) {
+        if (!agreement_may_stamp(agreement) || !propose_one(agreement)) {
             return;
         }
     }

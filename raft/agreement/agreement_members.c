@@ -74,6 +74,7 @@ void agreement_open_members(struct agreement *agreement)
         .propose = on_propose,
         .dial = on_dial,
         .tell = tell,
+        .accept_time = agreement_accept_time,
     };
     const struct change_requests_options requests = {
         .first_number = agreement->options.boot,

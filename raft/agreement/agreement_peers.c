@@ -1,4 +1,4 @@
-/* Observing the cluster: who leads, the statuses of members, their distance and their clocks. */
+/* Observing the cluster: who leads, the statuses of members, and their distance. */
 #include <inttypes.h>
 
 #include "base/core/mutation.h"
@@ -7,7 +7,6 @@
 #include "storage/schema/feature.h"
 
 #define STATUS_PERIOD_MS 100u
-#define TIME_WAIT_MS     5000u  /* So long the clocks of a majority are awaited silently. */
 #define LEVEL_WAIT_MS    5000u  /* So long a node that starts waits for the feature level. */
 #define READY_LAG_MS     500u   /* A node that starts waits until it is no further behind, ... */
 #define READY_WAIT_MS    60000u /* ... but only so long: an overload must not keep it unready. */
@@ -21,7 +20,7 @@ static void on_new_leader(struct agreement *agreement)
     agreement->leader_term = view->term;
     agreement->n_elections++;
     handover_new_leader(&agreement->handover);
-    agreement->is_told_of_clocks = false;
+    agreement_time_new_leader(agreement);
     if (!agreement->has_caught_up) {
         agreement->caught_up_index = 0; /* This leader's log may end before it. */
     }
@@ -280,69 +279,4 @@ void agreement_watch_distance(struct agreement *agreement)
     seam_set_election_timeout(agreement->seam, timeout_ms);
     read_index_set_distance(&agreement->reads, farthest_ms, timeout_ms);
     set_intervals(agreement);
-}
-
-/* --- Time --- */
-
-/* The clocks of the voters that were heard of late; gives their number. */
-static size_t collect_clocks(const struct agreement *agreement,
-                             const struct clock_low *clocks[LIMIT_MEMBERS])
-{
-    size_t n = 0;
-
-    if (agreement->roster.own_role == NODE_ROLE_VOTER && agreement->wall_ms != 0) {
-        clocks[n++] = &agreement->own_clock;
-    }
-    for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
-        const struct roster_peer *peer = &agreement->roster.peers[i];
-
-        if (peer->role == NODE_ROLE_VOTER &&
-            roster_is_fresh(peer, ROSTER_FRESH_MS, agreement->now_ms)) {
-            clocks[n++] = &peer->clock;
-        }
-    }
-    return n;
-}
-
-/* Follow the voters' clocks, if those of a majority are heard: one that jumped must not move the
- * cluster. */
-bool agreement_hear_walls(struct agreement *agreement)
-{
-    const struct clock_low *clocks[LIMIT_MEMBERS];
-    uint64_t walls[LIMIT_MEMBERS];
-    uint64_t voters[LIMIT_MEMBERS];
-    size_t n = collect_clocks(agreement, clocks);
-
-    if (!cluster_time_is_running(&agreement->time)) {
-        n = clock_low_comparable(clocks, n);
-    }
-    if (n <= roster_voters(&agreement->roster, voters) / 2) {
-        return false;
-    }
-    for (size_t i = 0; i < n; i++) {
-        walls[i] = clock_low_wall(clocks[i], agreement->now_ms);
-    }
-    cluster_time_hear_walls(&agreement->time, walls, n, agreement->now_ms);
-    return true;
-}
-
-/* After a full stop there is no going on without the clocks of a majority. That costs nothing: it
- * takes a majority to commit, too, and its statuses come on the connections that reads need. */
-bool agreement_knows_time(struct agreement *agreement)
-{
-    return cluster_time_is_running(&agreement->time) || agreement_hear_walls(agreement);
-}
-
-void agreement_watch_time(struct agreement *agreement)
-{
-    if (agreement->view.state != SEAM_LEADER || agreement->is_told_of_clocks ||
-        agreement->now_ms - agreement->elected_ms < TIME_WAIT_MS ||
-        agreement_knows_time(agreement)) {
-        return;
-    }
-    agreement->is_told_of_clocks = true;
-    log_warn(
-        "raft",
-        "writes are unavailable: no recent clock reading from a majority of voters term=%" PRIu64,
-        agreement->view.term);
 }

@@ -26,6 +26,19 @@
 /* A write to the log that takes so long makes the disk slow. */
 #define AGREEMENT_SLOW_DISK_MS 1000u
 
+/* What agreement_time.c knows beyond the time itself. */
+struct time_steps {
+    uint64_t consent_ms; /* After a restore, the first entry may step up to this time. */
+    /* The first entry of this leader with the time of its latest step; 0: it does not lead. */
+    uint64_t index;
+    uint64_t from_ms; /* A step that the log is still to report; 0: none. */
+    uint64_t to_ms;
+    int64_t own_offset_ms; /* The last reading of the wall clock, minus the monotonic time. */
+    uint64_t wait_end_ms;  /* After a jump, nothing is stamped until then; 0: there was none. */
+    uint64_t pause_end_ms; /* Until then, a jump causes no wait. */
+    bool has_warned;       /* The log says that this leader does not know the time. */
+};
+
 struct agreement {
     struct agreement_options options;
     char *cluster_id;
@@ -42,6 +55,7 @@ struct agreement {
     struct doubt doubt;
     struct succession succession;
     struct cluster_time time;
+    struct time_steps steps;
     struct roster roster;
     struct membership_table table;
     struct changes changes;
@@ -89,7 +103,6 @@ struct agreement {
     uint64_t unled_ms;  /* For so long this node has needed the state, and heard no leader. */
     struct state_progress receiving;
     struct member_duties duties;
-    bool is_told_of_clocks; /* The log says that this leader lacks the clocks of a majority. */
     bool has_room_in_file;
     bool is_short_of_disk;
     bool storage_full;
@@ -138,13 +151,27 @@ void agreement_tell_status(struct agreement *agreement);
 void agreement_probe(struct agreement *agreement, uint64_t id);
 /* At each tick: send the probes that are due, and adapt to the round trips. */
 void agreement_watch_distance(struct agreement *agreement);
-/* Follow the voters' clocks. False: those of a majority were not heard. */
-bool agreement_hear_walls(struct agreement *agreement);
-/* May this node, as the leader, stamp an entry: is the cluster's time known, or the clocks by which
- * it starts after a full stop? */
-bool agreement_knows_time(struct agreement *agreement);
-/* Warn if a leader does not know the time for long. */
+
+/* --- agreement_time.c --- */
+
+void agreement_open_time(struct agreement *agreement);
+void agreement_time_new_leader(struct agreement *agreement);
+/* At each tick, and in each turn before anything is proposed: follow the clocks, and step. */
 void agreement_watch_time(struct agreement *agreement);
+void agreement_flush_time(struct agreement *agreement);
+/* Before each stamp. False: this node's clock has jumped, and a step may follow. */
+bool agreement_may_stamp(struct agreement *agreement);
+/* An entry is due at once, for a new term or a step. */
+bool agreement_has_unstamped_time(const struct agreement *agreement);
+/* The life of an entry. */
+void agreement_time_proposed(struct agreement *agreement, uint64_t index);
+void agreement_time_committed(struct agreement *agreement, uint64_t index, uint64_t term,
+                              uint64_t stamp_ms);
+void agreement_time_executed(struct agreement *agreement, const struct applied *work);
+/* As changes_options.accept_time. */
+bool agreement_accept_time(void *data, uint64_t date_ms, struct membership_judgement *judgement);
+/* After the members are filled in. */
+void agreement_describe_time(struct agreement *agreement, struct node_status *status);
 
 /* --- agreement_leading.c --- */
 

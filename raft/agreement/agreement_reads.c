@@ -30,7 +30,7 @@ void agreement_flush_reads(struct agreement *agreement)
 
     if (view.is_ready) {
         /* After a full stop: without the time nobody knows what has expired meanwhile. */
-        view.is_ready = agreement_knows_time(agreement);
+        view.is_ready = cluster_time_is_running(&agreement->time);
         view.time_ms = cluster_time_now(&agreement->time, agreement->now_ms);
     }
     view.n_voters = roster_voters(&agreement->roster, view.voters);

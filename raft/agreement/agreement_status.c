@@ -239,10 +239,6 @@ void agreement_status(struct agreement *agreement, uint64_t now_ms, struct node_
     status->commit_index = view->commit_index;
     status->applied_index = agreement->executed_index;
     status->causes = causes_of(agreement);
-    status->time_ms = cluster_time_is_running(&agreement->time)
-                          ? cluster_time_now(&agreement->time, now_ms)
-                          : agreement->wall_ms;
-    status->clock_offset_ms = cluster_time_offset(&agreement->time, now_ms);
     state_check_describe(&agreement->state_check, status);
     doubt_describe(&agreement->doubt, status->id, &status->trouble);
     status->storage_full = agreement->storage_full;
@@ -259,6 +255,7 @@ void agreement_status(struct agreement *agreement, uint64_t now_ms, struct node_
         describe_peer(agreement, &agreement->roster.peers[i],
                       &status->members[status->n_members++]);
     }
+    agreement_describe_time(agreement, status);
 }
 
 void agreement_set_duties(struct agreement *agreement, const struct member_duties *duties)

@@ -136,6 +136,14 @@ static void ask(struct change_requests *requests, struct member_change *change, 
     }
 }
 
+static unsigned level_of(enum member_change_kind kind)
+{
+    if (kind == MEMBER_CHANGE_ACCEPT_TIME) {
+        return FEATURE_LEVEL_TIME;
+    }
+    return kind == MEMBER_CHANGE_UPDATE ? UPDATE_FEATURE_LEVEL : 0;
+}
+
 void change_requests_add(struct change_requests *requests, struct member_change *change)
 {
     const struct membership_row *row;
@@ -148,14 +156,13 @@ void change_requests_add(struct change_requests *requests, struct member_change 
         change->id = row->id;
     }
     /* The leader's program may not know this kind of change. */
-    if (change->kind == MEMBER_CHANGE_UPDATE &&
-        membership_feature_level(requests->options.table) < UPDATE_FEATURE_LEVEL) {
+    if (membership_feature_level(requests->options.table) < level_of(change->kind)) {
         change->reason = MEMBER_REASON_VERSION;
         (void)snprintf(change->text, sizeof change->text,
                        "the cluster uses feature level %u, but this operation requires level %u: "
                        "upgrade all members first",
                        membership_feature_level(requests->options.table),
-                       UPDATE_FEATURE_LEVEL); /* Fits. */
+                       level_of(change->kind)); /* Fits. */
         finish(requests, change, STATUS_PERMISSION);
     } else if (change->wanted == MEMBER_TEMPORARY &&
                membership_feature_level(requests->options.table) < FEATURE_LEVEL_TEMPORARY) {

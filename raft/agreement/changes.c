@@ -243,6 +243,9 @@ bool changes_handle(struct changes *changes, uint64_t asker, const struct member
         return false;
     }
     *judgement = (struct membership_judgement){.verdict = MEMBERSHIP_MAY, .id = change->id};
+    if (change->kind == MEMBER_CHANGE_ACCEPT_TIME) {
+        return changes->options.accept_time(changes->options.data, change->from, judgement);
+    }
     changes_look(changes, &view);
     /* Only the new node itself knows whether it was offered an id before. */
     if (membership_is_addition(change->kind) &&

@@ -50,6 +50,8 @@ struct changes_options {
     /* What became of the request that the member @asker, maybe this node, knows by @number. */
     void (*tell)(void *data, uint64_t asker, uint64_t number,
                  const struct membership_judgement *judgement);
+    /* Judge MEMBER_CHANGE_ACCEPT_TIME, and carry it out. False: that is not possible yet. */
+    bool (*accept_time)(void *data, uint64_t date_ms, struct membership_judgement *judgement);
 };
 
 struct changes {

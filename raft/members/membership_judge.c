@@ -525,8 +525,9 @@ void membership_judge(const struct membership_table *table, const struct members
     case MEMBER_CHANGE_UPDATE:
         judge_update(&judgement);
         return;
+    case MEMBER_CHANGE_ACCEPT_TIME: /* It changes no member. */
     case MEMBER_CHANGE_KINDS:
         break;
     }
-    CHECK(change->kind < MEMBER_CHANGE_KINDS);
+    CHECK(change->kind < MEMBER_CHANGE_ACCEPT_TIME);
 }

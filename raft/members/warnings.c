@@ -10,6 +10,7 @@
 #include "raft/members/lag.h"
 #include "raft/members/writers.h"
 #include "raft/model/member_name.h"
+#include "raft/protocols/cluster_time.h"
 
 /* A restart or an election takes less, and is nobody's business. */
 #define PATIENCE_MS 5000u
@@ -449,6 +450,90 @@ static void look_at_api(struct search *search)
     }
 }
 
+/* --- Time --- */
+
+#define SPAN_BYTES 32
+
+/* The length of @ms, rounded, in the largest unit of which it has two. */
+static const char *span_of(int64_t ms, char text[SPAN_BYTES])
+{
+    static const struct {
+        const char *name;
+        long long ms;
+    } units[] = {{"days", 86400000}, {"hours", 3600000}, {"minutes", 60000}, {"seconds", 1000}};
+    size_t i = 0;
+
+    while (i + 1 < sizeof units / sizeof units[0] && llabs(ms) < 2 * units[i].ms) {
+        i++;
+    }
+    (void)snprintf(text, SPAN_BYTES, "%lld %s", (llabs(ms) + units[i].ms / 2) / units[i].ms,
+                   units[i].name); /* Fits. */
+    return text;
+}
+
+static void look_at_cluster_time(struct search *search)
+{
+    const int64_t lead_ms = search->status->clock_offset_ms;
+    char span[SPAN_BYTES];
+    char rest[SPAN_BYTES];
+
+    (void)span_of(lead_ms, span);
+    if (search->status->is_time_held) {
+        add(search, WARNING_TIME_HELD, 0,
+            "the clocks are %s ahead of cluster time, so nothing has expired for that period. If "
+            "they are wrong, correct them. Otherwise run \"holdfast time accept\" with today's "
+            "date; this also expires recent writes with a TTL below %s",
+            span, span);
+    } else if (lead_ms > CLUSTER_TIME_MOST_STEP_MS) {
+        add(search, WARNING_TIME_OFFSET, 0,
+            "cluster time is %s ahead of the clocks, and will not converge with them. If the "
+            "clocks "
+            "are wrong, correct them. Otherwise timestamps stay ahead, unless you restore a point "
+            "before the jump: see HoldfastClock in the runbooks",
+            span);
+    } else if (lead_ms > NODE_CLOCK_OFFSET_WARNING_MS) {
+        add(search, WARNING_TIME_OFFSET, 0,
+            "cluster time is %s ahead of the clocks, and will have converged with them in %s. If "
+            "the clocks are wrong, correct them. To recover what has expired early, see "
+            "HoldfastClock in the runbooks",
+            span, span_of(lead_ms * CLUSTER_TIME_SLEW, rest));
+    } else if (lead_ms < -NODE_CLOCK_OFFSET_WARNING_MS) {
+        add(search, WARNING_TIME_OFFSET, 0,
+            "cluster time is %s behind the clocks, until a leader of version 0.6.0 or later steps "
+            "it",
+            span);
+    }
+}
+
+static void look_at_clocks(struct search *search)
+{
+    const struct node_status *status = search->status;
+    char name[MEMBER_NAME_BYTES];
+    char span[SPAN_BYTES];
+    unsigned n_voters = 0;
+    unsigned n_ahead = 0;
+
+    for (unsigned i = 0; i < status->n_members; i++) {
+        const bool is_voter = status->members[i].role == NODE_ROLE_VOTER;
+
+        n_voters += is_voter;
+        n_ahead += is_voter && status->members[i].clock_offset_ms > NODE_CLOCK_OFFSET_WARNING_MS;
+    }
+    if (n_ahead > n_voters / 2) {
+        return; /* After a sleep, the majority clock follows within two seconds. */
+    }
+    for (unsigned i = 0; i < status->n_members; i++) {
+        const struct node_member *member = &status->members[i];
+        const int64_t offset_ms = member->clock_offset_ms;
+
+        if (offset_ms != NODE_CLOCK_UNKNOWN && llabs(offset_ms) > NODE_CLOCK_OFFSET_WARNING_MS) {
+            add(search, WARNING_CLOCK, member->id,
+                "the clock of %s is %s %s the majority; check its NTP", name_of(member, name),
+                span_of(offset_ms, span), offset_ms > 0 ? "ahead of" : "behind");
+        }
+    }
+}
+
 unsigned warnings_find(const struct node_status *status, struct warning list[WARNINGS_MAX])
 {
     struct search search = {.status = status, .list = list};
@@ -459,6 +544,8 @@ unsigned warnings_find(const struct node_status *status, struct warning list[WAR
     for (unsigned i = 0; i < status->n_members; i++) {
         look_at_member(&search, &status->members[i]);
     }
+    look_at_cluster_time(&search);
+    look_at_clocks(&search);
     look_at_transfer(&search);
     look_at_schedules(&search);
     look_at_targets(&search);
@@ -488,6 +575,9 @@ const char *warning_code(enum warning_kind kind)
         [WARNING_DOUBT] = "member-in-doubt",
         [WARNING_DAMAGE] = "member-damaged",
         [WARNING_DIVERGED] = "member-diverged",
+        [WARNING_CLOCK] = "member-clock",
+        [WARNING_TIME_HELD] = "time-held",
+        [WARNING_TIME_OFFSET] = "clock-offset",
     };
 
     return codes[kind];
@@ -513,6 +603,11 @@ static void tell_end(const struct node_status *status, enum warning_kind kind, u
         } else if (kind == WARNING_LAGS) {
             if (member->lag_ms < LAG_WARNING_MS) {
                 log_info("cluster", "{member}%s is no longer far behind", MEMBER_NAME(id));
+            }
+        } else if (kind == WARNING_CLOCK) {
+            if (member->clock_offset_ms != NODE_CLOCK_UNKNOWN) {
+                log_info("cluster", "the clock of {member}%s agrees with the majority again",
+                         MEMBER_NAME(id));
             }
         } else if (kind == WARNING_PLAIN) {
             log_info("cluster", "{member}%s no longer uses an unencrypted connection",

@@ -25,6 +25,9 @@ enum warning_kind {
     WARNING_DOUBT,         /* A member may have lost entries, and does not vote. */
     WARNING_DAMAGE,        /* It has found damage, and waits, repairs it, or has done so. */
     WARNING_DIVERGED,      /* It has committed another history. */
+    WARNING_CLOCK,         /* Its clock differs from the majority clock. */
+    WARNING_TIME_HELD,     /* Cluster time waits for consent. */
+    WARNING_TIME_OFFSET,   /* It differs from the majority clock. */
     WARNING_KINDS
 };
 
@@ -34,7 +37,7 @@ struct warning {
     char text[ERROR_MAX_TEXT];
 };
 
-#define WARNINGS_MAX (6u * LIMIT_MEMBERS + 9u)
+#define WARNINGS_MAX (7u * LIMIT_MEMBERS + 11u)
 
 /* Fill in @list, the worst first; gives how many there are. */
 unsigned warnings_find(const struct node_status *status, struct warning list[WARNINGS_MAX]);

@@ -124,6 +124,7 @@ enum member_change_kind {
      * state. A leader of this version refuses both. */
     MEMBER_CHANGE_REPAIR_LOG = 9,
     MEMBER_CHANGE_REPAIR_STATE = 10,
+    MEMBER_CHANGE_ACCEPT_TIME = 11, /* Held time steps, if @from is today. Needs feature level 6. */
     MEMBER_CHANGE_KINDS
 };
 
@@ -167,16 +168,18 @@ struct member_change {
     char invitation[TLS_IDENTITY_BYTES + 1];
     enum member_wanted wanted; /* ADD, ROLE. */
     bool is_forced;            /* Also while voters are missing, as long as a majority is well. */
-    uint64_t from; /* REPAIR: the damaged member. TRANSFER, filled in: who led when it began. */
+    /* REPAIR: the damaged member. ACCEPT_TIME: noon of a date in UTC, in milliseconds. TRANSFER,
+     * filled in: who led when it began. */
+    uint64_t from;
     /* Filled in. */
     enum member_reason reason;
     uint64_t id; /* Of the member; 0 if it is not known. */
     char text[ERROR_MAX_TEXT];
+    bool was_agreed; /* The leader has begun with it. */
     /* Private. */
     uint64_t number;
     uint64_t asked_ms;
     bool was_asked;
-    bool was_agreed;
 };
 
 #endif

@@ -88,6 +88,8 @@ struct member_trouble {
     bool has_diverged;                  /* It has committed another history than this node. */
 };
 
+#define NODE_CLOCK_UNKNOWN INT64_MIN
+
 struct node_member {
     uint64_t id;
     char name[LIMIT_NAME_BYTES + 1];
@@ -103,6 +105,7 @@ struct node_member {
     uint64_t round_trip_ms;   /* From this node; UINT64_MAX: unknown. 0 for self. */
     uint64_t last_contact_ms; /* Milliseconds since it was heard; UINT64_MAX: never. 0 for self. */
     uint64_t watched_ms;      /* So long this node has listened for it. */
+    int64_t clock_offset_ms;  /* Its clock minus the majority clock; or NODE_CLOCK_UNKNOWN. */
     bool state_differs;       /* It has another state at the same index than this node. */
     bool healthy;             /* Heard within a second, reached, not short of disk, not diverged. */
     uint64_t unreached_ms;    /* Since this node has no connection to it; 0: it has, ... */
@@ -160,7 +163,10 @@ struct node_status {
     uint32_t causes;         /* NODE_CAUSE_*: 0 is ready. */
     uint32_t warnings;       /* NODE_WARNING_*. */
     uint64_t time_ms;        /* The cluster's; this machine's while that is not known. */
-    int64_t clock_offset_ms; /* How far the cluster's time is ahead of the voters' clocks. */
+    uint64_t reached_ms;     /* The cluster's; the state's while that is not known. */
+    uint64_t majority_ms;    /* The majority clock (raft/protocols/cluster_time.h); 0: not known. */
+    int64_t clock_offset_ms; /* How far the cluster's time is ahead of that. */
+    bool is_time_held;       /* It is so far behind that the step needs consent. */
     unsigned feature_level;  /* The cluster's (storage/schema/feature.h). */
     uint64_t compared_index; /* The newest at which a majority has the same state; 0: none. */
     bool storage_full;       /* A voter is short of disk: what adds is refused. */
@@ -193,5 +199,11 @@ struct node_status {
     unsigned n_members;
     struct node_member members[LIMIT_MEMBERS];
 };
+
+/* The time by which schedules run: the earlier of cluster time and the majority clock, or 0. */
+static inline uint64_t node_schedule_time_ms(const struct node_status *status)
+{
+    return status->majority_ms < status->time_ms ? status->majority_ms : status->time_ms;
+}
 
 #endif

@@ -45,6 +45,15 @@ bool node_is_behind(void *data)
     return is_so;
 }
 
+uint64_t node_reached_ms(void *data)
+{
+    struct node_status *status = get_status(data);
+    const uint64_t time_ms = status->reached_ms;
+
+    free(status);
+    return time_ms;
+}
+
 static bool is_chosen(struct node *node, enum target_kind kind, const char *url)
 {
     struct node_status *status = get_status(node);

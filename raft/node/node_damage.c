@@ -214,7 +214,7 @@ static void report_repair(struct node *node)
     node->is_reporting = node_submit(node, submission) == STATUS_OK;
 }
 
-static void describe_progress(void *data, struct plan_progress *progress)
+static void describe_progress(void *data, struct plan_progress *progress, uint64_t *time_ms)
 {
     struct node *node = data;
     struct node_status *status = memory_new(sizeof *status); /* Large for a stack. */
@@ -224,6 +224,7 @@ static void describe_progress(void *data, struct plan_progress *progress)
                          !atomic_load(&node->has_postponed) && !atomic_load(&node->has_exited) &&
                          (!node_repairs_state(node) || atomic_load(&node->has_reported));
     progress->is_arriving = status->receiving.total_bytes > 0;
+    *time_ms = status->majority_ms == 0 ? 0 : status->time_ms;
     free(status);
 }
 

@@ -144,6 +144,7 @@ static enum status open_archive(struct node_storage *storage, struct error *erro
                 .is_chosen = storage->options.is_archiving,
                 .is_substitute = storage->options.is_substitute,
                 .is_behind = storage->options.is_behind,
+                .time_ms = storage->options.time_ms,
             },
     };
 

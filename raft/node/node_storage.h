@@ -35,6 +35,7 @@ struct node_storage_options {
     bool (*is_archiving)(void *data, const char *url); /* is_chosen of the archivers, ... */
     bool (*is_mirroring)(void *data, const char *url); /* ... and of the mirror. */
     bool (*is_behind)(void *data);
+    uint64_t (*time_ms)(void *data);
 };
 
 struct node_storage {

@@ -58,27 +58,15 @@ void cluster_time_init(struct cluster_time *time, uint64_t stamp_ms, uint64_t no
     *time = (struct cluster_time){.stamp_ms = stamp_ms, .at_ms = now_ms};
 }
 
-void cluster_time_executed(struct cluster_time *time, uint64_t stamp_ms, bool is_current,
-                           uint64_t now_ms)
+/* --- The majority clock --- */
+
+/* Move it from @from_ms, minus the monotonic time, to between its bounds. */
+static void place_majority(struct cluster_time *time, int64_t from_ms, uint64_t now_ms)
 {
-    if (!time->is_running && !is_current) {
-        if (stamp_ms > time->stamp_ms) {
-            time->stamp_ms = stamp_ms; /* Only a floor. */
-        }
-        return;
-    }
-    /* A stamp that is behind what was reached here was made before: it moves nothing. */
-    if (!time->is_running || stamp_ms > cluster_time_now(time, now_ms)) {
-        if (stamp_ms > time->stamp_ms) {
-            time->stamp_ms = stamp_ms;
-        }
-        if (MUTATION(time_goes_back)) {
-            time->stamp_ms = stamp_ms;
-        }
-        time->at_ms = now_ms;
-        time->carry = 0;
-    }
-    time->is_running = true;
+    time->majority_ms = from_ms < time->reached_ms    ? time->reached_ms
+                        : from_ms > time->unpassed_ms ? time->unpassed_ms
+                                                      : from_ms;
+    time->is_unset = time->majority_ms + (int64_t)now_ms < CLUSTER_TIME_UNSET_MS;
 }
 
 static int compare_walls(const void *a, const void *b)
@@ -90,21 +78,72 @@ static int compare_walls(const void *a, const void *b)
 }
 
 void cluster_time_hear_walls(struct cluster_time *time, uint64_t *walls_ms, size_t n,
-                             uint64_t now_ms)
+                             size_t n_voters, uint64_t now_ms)
 {
-    if (n == 0) {
-        return;
-    }
-    if (time->is_running) {
-        (void)cluster_time_now(time, now_ms); /* What passed until now went by the old offset. */
-    }
+    const size_t majority = n_voters / 2 + 1;
+    const int64_t own_ms = (int64_t)(cluster_time_now(time, now_ms) - now_ms);
+    const bool has_begun = time->has_majority && !time->is_unset && time->is_running;
+
+    CHECK(n >= majority && n <= n_voters);
     qsort(walls_ms, n, sizeof *walls_ms, compare_walls);
-    /* Of two, the earlier: a clock that is too fast would expire things early. */
-    time->offset_ms = (int64_t)(walls_ms[(n - 1) / 2] - now_ms);
+    time->reached_ms = (int64_t)(walls_ms[n - majority] - now_ms);
+    time->unpassed_ms = (int64_t)(walls_ms[majority - 1] - now_ms);
     if (MUTATION(fastest_clock_followed)) {
-        time->offset_ms = (int64_t)(walls_ms[n - 1] - now_ms);
+        time->reached_ms = time->unpassed_ms = (int64_t)(walls_ms[n - 1] - now_ms);
     }
-    time->has_offset = true;
+    if (MUTATION(earlier_of_two_followed)) {
+        time->unpassed_ms = time->reached_ms;
+    }
+    place_majority(time, has_begun ? time->majority_ms : own_ms, now_ms);
+    time->has_majority = true;
+}
+
+uint64_t cluster_time_majority(struct cluster_time *time, uint64_t now_ms)
+{
+    if (!time->has_majority) {
+        return 0;
+    }
+    return time->is_unset ? cluster_time_now(time, now_ms) : now_ms + (uint64_t)time->majority_ms;
+}
+
+/* --- Cluster time --- */
+
+void cluster_time_executed(struct cluster_time *time, uint64_t stamp_ms, bool is_current,
+                           uint64_t now_ms)
+{
+    /* A stamp that is behind what was reached here was made before: it moves nothing. */
+    if (stamp_ms > cluster_time_now(time, now_ms) ||
+        (MUTATION(time_goes_back) && is_current && !time->is_running)) {
+        time->stamp_ms = stamp_ms;
+        time->carry = 0;
+    }
+    if (is_current && !time->is_running) {
+        time->is_running = true;
+        place_majority(time, (int64_t)(time->stamp_ms - now_ms), now_ms);
+    }
+}
+
+uint64_t cluster_time_step(struct cluster_time *time, uint64_t consent_ms, uint64_t now_ms)
+{
+    const uint64_t majority_ms = cluster_time_majority(time, now_ms);
+    const int64_t gap_ms = (int64_t)(majority_ms - cluster_time_now(time, now_ms));
+    const bool is_start = !time->is_running;
+    bool is_allowed =
+        gap_ms <= CLUSTER_TIME_MOST_STEP_MS || majority_ms <= consent_ms || time->stamp_ms == 0;
+
+    if (majority_ms == 0) {
+        return 0;
+    }
+    if (MUTATION(step_unbounded) || (MUTATION(restart_ends_hold) && is_start)) {
+        is_allowed = true;
+    }
+    time->is_running = true;
+    if (!is_allowed || gap_ms <= (is_start ? 0 : CLUSTER_TIME_LEAST_STEP_MS)) {
+        return 0;
+    }
+    time->stamp_ms = majority_ms;
+    time->carry = 0;
+    return (uint64_t)gap_ms;
 }
 
 bool cluster_time_is_running(const struct cluster_time *time)
@@ -132,32 +171,47 @@ static uint64_t slewed(struct cluster_time *time, uint64_t passed_ms, uint64_t t
     return plain < target_ms ? passed_ms + most : passed_ms - most;
 }
 
+/* Held time must not slew, or its gap would shrink into a step. */
+static bool slews(int64_t gap_ms)
+{
+    return gap_ms >= -CLUSTER_TIME_MOST_STEP_MS &&
+           (gap_ms <= CLUSTER_TIME_MOST_STEP_MS || MUTATION(held_time_slews));
+}
+
 uint64_t cluster_time_now(struct cluster_time *time, uint64_t now_ms)
 {
-    uint64_t wall_ms = now_ms + (uint64_t)time->offset_ms;
+    const uint64_t majority_ms = now_ms + (uint64_t)time->majority_ms;
+    const uint64_t passed_ms = now_ms - time->at_ms;
 
     CHECK(now_ms >= time->at_ms);
-    if (!time->is_running) {
-        /* The whole cluster was stopped: how long, only the wall clocks know. */
-        if (time->has_offset && wall_ms > time->stamp_ms) {
-            time->stamp_ms = wall_ms;
-        }
-    } else if (time->has_offset) {
-        time->stamp_ms += slewed(time, now_ms - time->at_ms, wall_ms);
-    } else {
-        time->stamp_ms += now_ms - time->at_ms;
-    }
     time->at_ms = now_ms;
+    if (!time->is_running) {
+        return time->stamp_ms;
+    }
+    if (time->has_majority && !time->is_unset &&
+        slews((int64_t)(majority_ms - time->stamp_ms - passed_ms))) {
+        time->stamp_ms += slewed(time, passed_ms, majority_ms);
+    } else {
+        time->stamp_ms += passed_ms;
+    }
     return time->stamp_ms;
 }
 
 int64_t cluster_time_offset(struct cluster_time *time, uint64_t now_ms)
 {
-    uint64_t wall_ms = now_ms + (uint64_t)time->offset_ms;
-
-    if (!time->has_offset || (!time->is_running && time->stamp_ms < wall_ms)) {
-        return 0; /* What is stamped next will have the clocks' time. */
+    if (!time->has_majority || !time->is_running) {
+        return 0;
     }
-    return (int64_t)((time->is_running ? cluster_time_now(time, now_ms) : time->stamp_ms) -
-                     wall_ms);
+    return (int64_t)(cluster_time_now(time, now_ms) - cluster_time_majority(time, now_ms));
+}
+
+uint64_t cluster_time_translate(uint64_t wall_ms, uint64_t majority_ms, int64_t lead_ms)
+{
+    if (lead_ms <= CLUSTER_TIME_LEAST_STEP_MS || wall_ms <= majority_ms) {
+        return wall_ms;
+    }
+    if (slews(-lead_ms)) {
+        lead_ms -= (int64_t)(wall_ms - majority_ms) / CLUSTER_TIME_SLEW;
+    }
+    return lead_ms > 0 ? wall_ms + (uint64_t)lead_ms : wall_ms;
 }

@@ -1,11 +1,17 @@
-/* The cluster's time: what the leader stamps entries with, and what expiry goes by.
+/* Cluster time, with which the leader stamps entries, and the majority clock, which it follows.
  *
- * It never goes backwards, and it follows the median of the voters' wall clocks, but not faster
- * than a clock that is a tenth too fast or too slow: a node whose wall clock jumps an hour neither
- * makes things expire early nor freezes time. A leader goes on from the stamp that it executed
- * last. Only a cluster that was stopped as a whole takes wall time as it is, as no stamp was
- * executed by anyone who still runs; and of that only what its leader stamps counts, not what
- * clocks showed to a node that stamped nothing. Pure; one thread; time is a parameter. */
+ * The majority clock lies between the latest time that a majority of the voters' clocks has reached
+ * and the earliest that a majority has not passed. It moves only as far as that requires, so a
+ * wrong minority does not move it. It may go back.
+ *
+ * Cluster time never goes back. The gap, which is the majority clock minus cluster time, decides:
+ *
+ *   above 7 days      it is held: it runs at normal speed until a person consents to the step
+ *   10 s to 7 days    the leader steps to the majority clock
+ *   -7 days to 10 s   it slews by a tenth; a start closes a positive gap at once
+ *   below -7 days     it runs at normal speed
+ *
+ * Pure; one thread. @now_ms is monotonic time. */
 #ifndef HOLDFAST_RAFT_CLUSTER_TIME_H
 #define HOLDFAST_RAFT_CLUSTER_TIME_H
 
@@ -37,42 +43,56 @@ uint64_t clock_low_wall(const struct clock_low *clock, uint64_t now_ms);
  * readings from both sides of that two would be wrong. */
 size_t clock_low_comparable(const struct clock_low **clocks, size_t n);
 
-/* The clock may run faster or slower by one in so many. */
-#define CLUSTER_TIME_SLEW 10
+#define CLUSTER_TIME_SLEW         10 /* Cluster time may run faster or slower by one in so many. */
+#define CLUSTER_TIME_LEAST_STEP_MS INT64_C(10000)
+#define CLUSTER_TIME_DAY_MS       INT64_C(86400000)
+#define CLUSTER_TIME_MOST_STEP_MS (7 * CLUSTER_TIME_DAY_MS)
+#define CLUSTER_TIME_UNSET_MS     INT64_C(1577836800000) /* A clock before 2020 was never set. */
 
 struct cluster_time {
     /* Private. */
-    uint64_t stamp_ms; /* The cluster's time ... */
+    uint64_t stamp_ms; /* Cluster time ... */
     uint64_t at_ms;    /* ... at this monotonic time. */
     uint64_t carry; /* Slewed time that was not a whole millisecond, in 1/CLUSTER_TIME_SLEW ms. */
-    int64_t offset_ms; /* The voters' median wall clock minus the monotonic time. */
-    bool has_offset;
-    bool is_running; /* A stamp of this run of the cluster is known. */
+    bool is_running; /* Otherwise stamp_ms is only a floor, and stands still. */
+    /* The majority clock and its two bounds, each minus the monotonic time. */
+    int64_t majority_ms;
+    int64_t reached_ms;
+    int64_t unpassed_ms;
+    bool has_majority; /* The clocks of a majority were heard, ... */
+    bool is_unset;     /* ... but cluster time stands in for them. */
 };
 
-/* @stamp_ms is the state's time at start, 0 for a new state: the floor. */
+/* @stamp_ms is the state's time, or 0 for a new state. */
 void cluster_time_init(struct cluster_time *time, uint64_t stamp_ms, uint64_t now_ms);
 
-/* An entry with this stamp is committed. Every node does this, leading or not. @is_current: the
- * entry is of the term that this node is in, so the cluster has been running since it was stamped;
- * entries replayed after a stop are of earlier terms and do not count. */
+/* An entry with this stamp is committed, or another node reports it. @is_current: the cluster has
+ * been running since then. Entries that are replayed after a stop only raise the floor. */
 void cluster_time_executed(struct cluster_time *time, uint64_t stamp_ms, bool is_current,
                            uint64_t now_ms);
 
-/* The wall clocks of the voters (own included), each in milliseconds since 1970 as of @now_ms: as
- * they were reported plus the time since. Reorders @walls_ms. With @n = 0 nothing changes. Where
- * the time of the running cluster is not known, they only say what a stamp made next would be. */
+/* The clocks of @n of all @n_voters as of @now_ms, which must be a majority. Reorders @walls_ms. */
 void cluster_time_hear_walls(struct cluster_time *time, uint64_t *walls_ms, size_t n,
-                             uint64_t now_ms);
+                             size_t n_voters, uint64_t now_ms);
 
-/* Does this node know the time of the running cluster? If not, it goes by wall clocks. */
+/* For the leader, when it has just heard a majority: start cluster time, and take the step that is
+ * due. @consent_ms: any step may lead up to this time. Returns the length of the step, or 0. A new
+ * cluster does not start while the clocks are unset. */
+uint64_t cluster_time_step(struct cluster_time *time, uint64_t consent_ms, uint64_t now_ms);
+
 bool cluster_time_is_running(const struct cluster_time *time);
 
-/* The cluster's time now, for stamping. Never less than any before. */
+/* Never less than any result before. */
 uint64_t cluster_time_now(struct cluster_time *time, uint64_t now_ms);
 
-/* How far it is ahead of the voters' clocks, or behind them (negative); 0 if these are not known.
- */
+/* The majority clock. 0: no majority was heard yet. */
+uint64_t cluster_time_majority(struct cluster_time *time, uint64_t now_ms);
+
+/* How far cluster time is ahead of the majority clock, or behind it (negative); 0: not known. */
 int64_t cluster_time_offset(struct cluster_time *time, uint64_t now_ms);
+
+/* The cluster time at which the majority clock will show @wall_ms, if cluster time is @lead_ms
+ * ahead of it now, and it shows @majority_ms. */
+uint64_t cluster_time_translate(uint64_t wall_ms, uint64_t majority_ms, int64_t lead_ms);
 
 #endif

@@ -7,10 +7,15 @@
 #include "base/os/cron.h"
 #include "storage/tasks/look.h"
 
+#define REPLAN_PAGE 1000U
+/* Another leader's time zone data may differ by so much, and its run must not be repeated. */
+#define ZONE_SLACK_MS (UINT64_C(3) * 3600 * 1000)
+
 struct search {
     uint64_t now_ms;
     struct runs_operation *runs;
     char *missing_zone; /* Of the last one that could not be planned; empty: none. */
+    unsigned n_seen;
 };
 
 static enum status plan(const struct schedule_row *row, uint64_t now_ms, struct schedule_run *run)
@@ -51,9 +56,55 @@ static bool take(void *data, uint64_t namespace_id, const struct schedule_row *r
 enum status due_schedules_find(struct view *view, uint64_t now_ms, struct runs_operation *runs,
                                char missing_zone[MEMBER_TIME_ZONE_BYTES + 1])
 {
-    struct search search = {now_ms, runs, missing_zone};
+    struct search search = {.now_ms = now_ms, .runs = runs, .missing_zone = missing_zone};
 
     runs->n_runs = 0;
     memset(missing_zone, 0, MEMBER_TIME_ZONE_BYTES + 1);
     return look_due_schedules(view, now_ms, take, &search);
+}
+
+/* False also if the time zone is missing: the leader reports that when the schedule is due. */
+static bool find_earlier_plan(const struct schedule_row *row, uint64_t now_ms, uint64_t *next_ms)
+{
+    const bool is_exact = row->last_at_ms > now_ms + DUE_SCHEDULES_SLACK_MS ||
+                          slice_equals_string(row->time_zone, "UTC");
+    const uint64_t latest_ms = now_ms + (is_exact ? DUE_SCHEDULES_SLACK_MS : ZONE_SLACK_MS);
+    struct cron cron;
+
+    if (row->next_at_ms <= latest_ms || cron_parse(row->cron, row->id, &cron, NULL) != STATUS_OK ||
+        cron_next(&cron, row->time_zone, latest_ms, next_ms) != STATUS_OK ||
+        row->next_at_ms <= *next_ms ||
+        cron_next(&cron, row->time_zone, now_ms, next_ms) != STATUS_OK) {
+        return false;
+    }
+    if (*next_ms == row->last_at_ms &&
+        cron_next(&cron, row->time_zone, row->last_at_ms, next_ms) != STATUS_OK) {
+        return false;
+    }
+    return *next_ms < row->next_at_ms;
+}
+
+static bool take_late(void *data, uint64_t namespace_id, const struct schedule_row *row)
+{
+    struct search *search = data;
+    struct runs_operation *runs = search->runs;
+    struct schedule_run run = {
+        .namespace_id = namespace_id, .id = row->id, .was_ms = row->next_at_ms};
+
+    if (runs->n_runs == LIMIT_SCHEDULE_RUNS || search->n_seen++ == REPLAN_PAGE) {
+        return false;
+    }
+    if (find_earlier_plan(row, search->now_ms, &run.next_ms)) {
+        runs->runs[runs->n_runs++] = run;
+    }
+    return true;
+}
+
+enum status due_schedules_replan(struct view *view, uint64_t now_ms, struct buffer *position,
+                                 struct runs_operation *runs)
+{
+    struct search search = {.now_ms = now_ms, .runs = runs};
+
+    runs->n_runs = 0;
+    return look_planned_schedules(view, position, take_late, &search);
 }

@@ -13,4 +13,13 @@ MUST_USE enum status due_schedules_find(struct view *view, uint64_t now_ms,
                                         struct runs_operation *runs,
                                         char missing_zone[MEMBER_TIME_ZONE_BYTES + 1]);
 
+/* A schedule may be planned so much too late without being planned again. */
+#define DUE_SCHEDULES_SLACK_MS 10000U
+
+/* Fill runs->runs likewise with new plans for schedules that a clock in the future has planned.
+ * Each call looks at one page, from @position on, which is empty at the beginning and at the end.
+ */
+MUST_USE enum status due_schedules_replan(struct view *view, uint64_t now_ms,
+                                          struct buffer *position, struct runs_operation *runs);
+
 #endif

@@ -8,8 +8,6 @@
 #include "storage/schema/command.h"
 #include "storage/schema/entry.h"
 
-#define IDLE_FOR_MS (24ull * 3600 * 1000)
-
 struct waiting {
     struct link link;
     uint32_t n_commands;
@@ -265,8 +263,7 @@ bool proposer_delays(const struct proposer *proposer, unsigned delay_ms, uint64_
 
 bool proposer_is_idle(const struct proposer *proposer, uint64_t now_ms)
 {
-    return proposer->has_begun && now_ms >= proposer->proposed_ms + LIMIT_LOG_IDLE_MS &&
-           now_ms < proposer->commanded_ms + IDLE_FOR_MS;
+    return proposer->has_begun && now_ms >= proposer->proposed_ms + LIMIT_LOG_IDLE_MS;
 }
 
 void proposer_make(struct proposer *proposer, unsigned feature_level, uint16_t flags,
@@ -298,9 +295,6 @@ void proposer_proposed(struct proposer *proposer, uint64_t index, uint64_t now_m
     CHECK(proposer_has_room(proposer));
     proposer->in_flight[proposer->n_in_flight++] =
         (struct proposer_entry){.index = index, .bytes = proposer->entry_bytes};
-    if (!proposer->has_begun || proposer->n_taken_commands > 0) {
-        proposer->commanded_ms = now_ms;
-    }
     proposer->has_begun = true;
     proposer->n_entries++;
     proposer->n_commands += proposer->n_taken_commands;

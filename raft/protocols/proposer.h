@@ -51,7 +51,6 @@ struct proposer {
     size_t entry_bytes;
     uint64_t proposed_ms;         /* When the last entry was proposed, ... */
     uint64_t n_proposed_commands; /* ... and its commands. */
-    uint64_t commanded_ms; /* When the last one with commands was, or the first of the term. */
     uint64_t clock;
     struct proposer_origin origins[PROPOSER_ORIGINS];
 };
@@ -99,7 +98,7 @@ unsigned proposer_wait_ms(const struct proposer *proposer, uint64_t now_ms);
 bool proposer_delays(const struct proposer *proposer, unsigned delay_ms, uint64_t now_ms);
 
 /* Has nobody written for so long that an empty entry is due? Old ones leave the log only while
- * there are new ones (log_age.h); after a day without a command there is nothing left to remove. */
+ * there are new ones (log_age.h); and after a restart, an old time in the state would be held. */
 bool proposer_is_idle(const struct proposer *proposer, uint64_t now_ms);
 
 /* Make the next entry of the term from what waits (maybe nothing), into an empty @entry. It stays

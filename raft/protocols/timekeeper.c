@@ -4,6 +4,7 @@
  * 2. It follows the change log for instances that came or went.
  * 3. Leases that were not renewed in time, and still exist, become a command for the consensus
  *    thread; or else schedules whose time has come.
+ * 4. After an election, and after the time has fallen, it checks each schedule's plan.
  *
  * What can go wrong: the state cannot be read, which is told, and tried again. The change log does
  * not reach back far enough: step 1 again. */
@@ -47,7 +48,9 @@ struct timekeeper {
     uint64_t ended_term;
     uint64_t stepped_ms; /* When some of them were taken last. */
     struct buffer due;
-    uint64_t heard_ms; /* When the consensus thread asked last. */
+    uint64_t time_ms;    /* By which schedules run, or 0, ... */
+    uint64_t time_at_ms; /* ... at this monotonic time. */
+    uint64_t heard_ms;   /* When the consensus thread asked last. */
     char missing_zone[MEMBER_TIME_ZONE_BYTES + 1];
 
     /* Of who looks. */
@@ -60,6 +63,9 @@ struct timekeeper {
     uint64_t forgiven_ms;  /* Up to which a pause was added to all leases. */
     uint64_t run_revision; /* Of the state in which schedules were found to be due last. */
     uint64_t run_ms;
+    uint64_t highest_ms; /* Of the schedules' time, since step 4 began last; 0: it is to begin. */
+    bool is_replanning;
+    struct buffer replanned; /* How far step 4 is. */
 };
 
 static void lock(struct timekeeper *keeper)
@@ -195,8 +201,35 @@ static enum status find_ended(struct timekeeper *keeper)
     return status;
 }
 
+/* A page is left only when it needs nothing, because a command may be lost. */
+static enum status replan(struct timekeeper *keeper, uint64_t time_ms, struct runs_operation *runs)
+{
+    struct buffer next = BUFFER_EMPTY;
+    enum status status;
+
+    buffer_append_slice(&next, buffer_slice(&keeper->replanned));
+    status = due_schedules_replan(&keeper->view, time_ms, &next, runs);
+    if (status == STATUS_OK && runs->n_runs == 0) {
+        buffer_clear(&keeper->replanned);
+        buffer_append_slice(&keeper->replanned, buffer_slice(&next));
+        keeper->is_replanning = next.size > 0;
+    }
+    buffer_close(&next);
+    return status;
+}
+
+static void watch_time(struct timekeeper *keeper, uint64_t time_ms)
+{
+    if (keeper->highest_ms == 0 || time_ms + DUE_SCHEDULES_SLACK_MS < keeper->highest_ms) {
+        keeper->is_replanning = true;
+        buffer_clear(&keeper->replanned);
+        keeper->highest_ms = 0;
+    }
+    keeper->highest_ms = time_ms > keeper->highest_ms ? time_ms : keeper->highest_ms;
+}
+
 /* Those of the last command come again if nothing has changed for a while. */
-static enum status find_schedules(struct timekeeper *keeper, uint64_t wall_ms)
+static enum status find_schedules(struct timekeeper *keeper, uint64_t time_ms)
 {
     struct schedule_run runs[LIMIT_SCHEDULE_RUNS];
     struct operation operation = {.kind = OPERATION_SCHEDULES_RUN, .runs = {.runs = runs}};
@@ -204,13 +237,17 @@ static enum status find_schedules(struct timekeeper *keeper, uint64_t wall_ms)
     char missing_zone[MEMBER_TIME_ZONE_BYTES + 1];
     enum status status;
 
+    watch_time(keeper, time_ms);
     if (revision == keeper->run_revision && keeper->now_ms - keeper->run_ms < AGAIN_MS) {
         return STATUS_OK;
     }
-    status = due_schedules_find(&keeper->view, wall_ms, &operation.runs, missing_zone);
+    status = due_schedules_find(&keeper->view, time_ms, &operation.runs, missing_zone);
     lock(keeper);
     memcpy(keeper->missing_zone, missing_zone, sizeof missing_zone);
     unlock(keeper);
+    if (status == STATUS_OK && keeper->is_replanning && operation.runs.n_runs == 0) {
+        status = replan(keeper, time_ms, &operation.runs);
+    }
     if (status == STATUS_OK && operation.runs.n_runs > 0) {
         operation.preconditions.if_match = (struct condition){CONDITION_TAGS, 1, {revision}};
         keeper->run_revision = revision;
@@ -221,17 +258,23 @@ static enum status find_schedules(struct timekeeper *keeper, uint64_t wall_ms)
 }
 
 /* One command at a time. */
-static enum status find_due(struct timekeeper *keeper, uint64_t wall_ms)
+static enum status find_due(struct timekeeper *keeper)
 {
     enum status status = STATUS_OK;
+    uint64_t time_ms;
 
     if (!has_offer(keeper)) {
         status = find_ended(keeper);
     }
-    return status == STATUS_OK && !has_offer(keeper) ? find_schedules(keeper, wall_ms) : status;
+    lock(keeper);
+    time_ms = keeper->time_ms == 0 ? 0 : keeper->time_ms + keeper->now_ms - keeper->time_at_ms;
+    unlock(keeper);
+    return status == STATUS_OK && time_ms != 0 && !has_offer(keeper)
+               ? find_schedules(keeper, time_ms)
+               : status;
 }
 
-static enum status look(struct timekeeper *keeper, bool is_new, uint64_t wall_ms)
+static enum status look(struct timekeeper *keeper, bool is_new)
 {
     struct error error;
     enum status status = view_begin(keeper->store, &keeper->view, &error);
@@ -245,7 +288,7 @@ static enum status look(struct timekeeper *keeper, bool is_new, uint64_t wall_ms
         keeper->known_revision = keeper->view.state->revision;
     }
     if (status == STATUS_OK) {
-        status = find_due(keeper, wall_ms);
+        status = find_due(keeper);
     }
     view_end(&keeper->view);
     return status;
@@ -281,6 +324,7 @@ static uint64_t begin_look(struct timekeeper *keeper)
     term = keeper->term;
     if (term != keeper->known_term) {
         keeper->missing_zone[0] = '\0';
+        keeper->highest_ms = 0;
         lease_table_close(&keeper->table);
         drop_offers(keeper);
     } else {
@@ -291,7 +335,7 @@ static uint64_t begin_look(struct timekeeper *keeper)
     return term;
 }
 
-void timekeeper_look(struct timekeeper *keeper, uint64_t now_ms, uint64_t wall_ms)
+void timekeeper_look(struct timekeeper *keeper, uint64_t now_ms)
 {
     enum status status = STATUS_OK;
     uint64_t term;
@@ -300,7 +344,7 @@ void timekeeper_look(struct timekeeper *keeper, uint64_t now_ms, uint64_t wall_m
     term = begin_look(keeper);
     keeper->looked_term = term;
     if (term != 0) {
-        status = look(keeper, term != keeper->known_term, wall_ms);
+        status = look(keeper, term != keeper->known_term);
     }
     if (status != STATUS_OK) {
         log_warn("tasks", "could not read leases and schedules: %s", status_text(status));
@@ -331,7 +375,7 @@ static void *run(void *data)
 
     thread_set_name("timekeeper");
     while (wait_for_next_look(keeper)) {
-        timekeeper_look(keeper, clock_ms(), clock_wall_ms());
+        timekeeper_look(keeper, clock_ms());
     }
     return NULL;
 }
@@ -373,6 +417,7 @@ void timekeeper_close(struct timekeeper *keeper)
     view_close(&keeper->view);
     lease_table_close(&keeper->table);
     buffer_close(&keeper->due);
+    buffer_close(&keeper->replanned);
     free(keeper);
 }
 
@@ -380,6 +425,14 @@ void timekeeper_lead(struct timekeeper *keeper, uint64_t term)
 {
     lock(keeper);
     keeper->term = term;
+    unlock(keeper);
+}
+
+void timekeeper_set_time(struct timekeeper *keeper, uint64_t time_ms, uint64_t now_ms)
+{
+    lock(keeper);
+    keeper->time_ms = time_ms;
+    keeper->time_at_ms = now_ms;
     unlock(keeper);
 }
 

@@ -22,12 +22,14 @@ struct timekeeper;
 struct timekeeper *timekeeper_open(struct store *store);
 /* Have a thread look. STATUS_IO. */
 MUST_USE enum status timekeeper_start(struct timekeeper *keeper, struct error *error);
-/* Look once, where there is no thread. @wall_ms: by which schedules come. */
-void timekeeper_look(struct timekeeper *keeper, uint64_t now_ms, uint64_t wall_ms);
+/* Look once, where there is no thread. */
+void timekeeper_look(struct timekeeper *keeper, uint64_t now_ms);
 void timekeeper_close(struct timekeeper *keeper); /* Accepts NULL. */
 
 /* The consensus thread: this node leads in @term; 0: it does not lead. */
 void timekeeper_lead(struct timekeeper *keeper, uint64_t term);
+/* The same thread: the time by which schedules run, as of @now_ms. With 0, none runs. */
+void timekeeper_set_time(struct timekeeper *keeper, uint64_t time_ms, uint64_t now_ms);
 
 /* Any thread, while this node leads: these leases were renewed now. True: the end of one of them
  * may have been taken already. */

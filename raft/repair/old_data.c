@@ -45,15 +45,17 @@ static enum status clean_up(struct old_data *old, const struct set_aside *aside,
     const char *directory = old->options.directory;
     struct plan_progress progress = {.stage = aside->stage, .part = aside->mark.part};
     bool had_data = false;
+    uint64_t time_ms;
     enum status status;
 
-    old->options.describe(old->options.data, &progress);
-    progress.is_due = set_aside_is_due(aside, clock_wall_ms());
+    old->options.describe(old->options.data, &progress, &time_ms);
+    progress.is_whole = progress.is_whole && time_ms != 0;
+    progress.is_due = time_ms != 0 && set_aside_is_due(aside, time_ms);
     status = check_space(old, aside, &progress, error);
     switch (status == STATUS_OK ? plan_cleanup(&progress) : PLAN_KEEP) {
     case PLAN_NOTE_REPLACED:
         log_info("repair", "this node is repaired; set-aside/ is deleted after a day");
-        return set_aside_note_replaced(directory, aside, error);
+        return set_aside_note_replaced(directory, aside, time_ms, error);
     case PLAN_DELETE_DATA:
         status = set_aside_delete_data(directory, &had_data, error);
         break;

@@ -12,8 +12,8 @@ struct old_data_options {
     const char *directory; /* Borrowed. */
     uint64_t free_disk_floor_bytes;
     void *data;
-    /* The thread calls both. Fill in is_whole and is_arriving. */
-    void (*describe)(void *data, struct plan_progress *progress);
+    /* The thread calls both. Fill in is_whole, is_arriving, and cluster time or 0. */
+    void (*describe)(void *data, struct plan_progress *progress, uint64_t *time_ms);
     void (*on_gone)(void *data); /* set-aside/ no longer exists. */
 };
 

@@ -266,15 +266,8 @@ static enum status gather_from_state(struct findings *found, struct error *error
     return status;
 }
 
-/* A node with another history keeps everything. */
-static bool has_expired(const struct findings *found, uint64_t wall_ms)
-{
-    return set_aside_is_due(&found->aside, wall_ms) &&
-           (!found->diverged.is_set || found->diverged.part == DATA_PART_STATE);
-}
-
 bool repair_is_next(const struct repair_options *options, const struct data_mark *found,
-                    uint64_t wall_ms, struct error *why_not)
+                    struct error *why_not)
 {
     struct findings *findings = new_findings(options);
     const char *reason = "it is not marked as damaged";
@@ -283,9 +276,6 @@ bool repair_is_next(const struct repair_options *options, const struct data_mark
 
     if (found != NULL) {
         findings->damaged = *found;
-    }
-    if (has_expired(findings, wall_ms)) {
-        findings->aside.stage = SET_ASIDE_NONE;
     }
     if (status == STATUS_OK && gather(findings, why_not) == STATUS_OK) {
         is_next = plan_start(&findings->facts, &reason) == PLAN_SET_ASIDE;
@@ -350,15 +340,12 @@ static enum status take_step(struct findings *found, bool *has_scrubbed, bool *i
     return STATUS_OK;
 }
 
-static enum status prepare_locked(struct findings *found, uint64_t wall_ms, struct error *error)
+static enum status prepare_locked(struct findings *found, struct error *error)
 {
     bool has_scrubbed = false;
     bool is_done = false;
-    enum status status = read_marks(found, error);
+    enum status status = STATUS_OK;
 
-    if (status == STATUS_OK && has_expired(found, wall_ms)) {
-        status = set_aside_remove(found->options->directory, error);
-    }
     while (status == STATUS_OK && !is_done) {
         status = read_marks(found, error);
         if (status == STATUS_OK) {
@@ -374,7 +361,7 @@ static enum status prepare_locked(struct findings *found, uint64_t wall_ms, stru
     return status;
 }
 
-static enum status prepare(struct findings *found, uint64_t wall_ms, struct error *error)
+static enum status prepare(struct findings *found, struct error *error)
 {
     struct identity_directory *locked;
     enum status status = read_marks(found, error);
@@ -389,17 +376,17 @@ static enum status prepare(struct findings *found, uint64_t wall_ms, struct erro
         status = identity_lock(found->options->directory, &locked, error);
     }
     if (status == STATUS_OK) {
-        status = prepare_locked(found, wall_ms, error);
+        status = prepare_locked(found, error);
         identity_close(locked);
     }
     return status;
 }
 
-enum status repair_prepare(const struct repair_options *options, uint64_t wall_ms,
-                           struct repair *repair, struct error *error)
+enum status repair_prepare(const struct repair_options *options, struct repair *repair,
+                           struct error *error)
 {
     struct findings *found = new_findings(options);
-    const enum status status = options->is_temporary ? STATUS_OK : prepare(found, wall_ms, error);
+    const enum status status = options->is_temporary ? STATUS_OK : prepare(found, error);
     struct error leftover;
 
     *repair = (struct repair){.damage = found->aside.mark,

@@ -29,14 +29,14 @@ struct repair {
 /* Before the node opens the directory: begin, continue or take back a repair. A marked directory
  * that cannot be repaired is left for identity_open() to refuse. STATUS_BUSY: another process uses
  * it. STATUS_IO, STATUS_PERMISSION, STATUS_DISK_FULL. */
-MUST_USE enum status repair_prepare(const struct repair_options *options, uint64_t wall_ms,
-                                    struct repair *repair, struct error *error);
+MUST_USE enum status repair_prepare(const struct repair_options *options, struct repair *repair,
+                                    struct error *error);
 
 /* Any thread. Will the next start repair the directory? It assumes the mark @found, unless that is
  * NULL. If not, @why_not is the reason. It changes nothing, and does not open the state, which can
  * still give a reason. */
 bool repair_is_next(const struct repair_options *options, const struct data_mark *found,
-                    uint64_t wall_ms, struct error *why_not);
+                    struct error *why_not);
 
 /* Any thread. After damage that is not repaired: log the command that replaces this node, or that
  * restores the cluster from the repositories @archive if the other voters are no majority. */

@@ -273,13 +273,17 @@ enum status set_aside_undo(const char *directory, const struct set_aside *aside,
 /* --- Deleting --- */
 
 enum status set_aside_note_replaced(const char *directory, const struct set_aside *aside,
-                                    struct error *error)
+                                    uint64_t time_ms, struct error *error)
 {
     const struct path path = replaced_path(directory, aside);
     const int fd = open(path.text, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    enum status status = fd < 0 ? files_error("create", path.text, error) : STATUS_OK;
 
-    return fd < 0 || close(fd) != 0 ? files_error("create", path.text, error)
-                                    : files_sync_parent(path.text, error);
+    if (fd >= 0) {
+        status = files_set_time(fd, time_ms, path.text, error);
+        (void)close(fd); /* Nothing was written. */
+    }
+    return status == STATUS_OK ? files_sync_parent(path.text, error) : status;
 }
 
 enum status set_aside_delete_data(const char *directory, bool *had_data, struct error *error)
@@ -302,13 +306,13 @@ enum status set_aside_delete_data(const char *directory, bool *had_data, struct 
     return status;
 }
 
-/* A clock that was ahead must not keep the data until that time has come. */
-bool set_aside_is_due(const struct set_aside *aside, uint64_t wall_ms)
+/* Release 0.5.0 noted the time of a wall clock, which may have been far ahead. */
+bool set_aside_is_due(const struct set_aside *aside, uint64_t time_ms)
 {
     const uint64_t then_ms = aside->replaced_ms;
 
     return aside->stage == SET_ASIDE_REPLACED &&
-           (wall_ms > then_ms ? wall_ms - then_ms : then_ms - wall_ms) >= SET_ASIDE_KEEP_MS;
+           (time_ms > then_ms ? time_ms - then_ms : then_ms - time_ms) >= SET_ASIDE_KEEP_MS;
 }
 
 enum status set_aside_remove(const char *directory, struct error *error)

@@ -23,7 +23,7 @@ struct set_aside {
     struct data_mark mark; /* While it is moving, also from outside. */
     bool has_state;
     uint64_t state_bytes;
-    uint64_t replaced_ms; /* By the wall clock. */
+    uint64_t replaced_ms; /* In cluster time. */
 };
 
 MUST_USE enum status set_aside_read(const char *directory, struct set_aside *aside,
@@ -38,15 +38,15 @@ MUST_USE enum status set_aside_move(const char *directory, enum data_part part,
 MUST_USE enum status set_aside_undo(const char *directory, const struct set_aside *aside,
                                     struct error *error);
 
-/* Step 2. */
+/* Step 2, at this cluster time. */
 MUST_USE enum status set_aside_note_replaced(const char *directory, const struct set_aside *aside,
-                                             struct error *error);
+                                             uint64_t time_ms, struct error *error);
 /* Delete all but the marks. *@had_data: there was something. */
 MUST_USE enum status set_aside_delete_data(const char *directory, bool *had_data,
                                            struct error *error);
-/* Step 3, and whether it is due at @wall_ms. */
+/* Step 3, and whether it is due at this cluster time. */
 MUST_USE enum status set_aside_remove(const char *directory, struct error *error);
-bool set_aside_is_due(const struct set_aside *aside, uint64_t wall_ms);
+bool set_aside_is_due(const struct set_aside *aside, uint64_t time_ms);
 /* Finish an interrupted step 3. */
 MUST_USE enum status set_aside_clean_up(const char *directory, struct error *error);
 

@@ -499,6 +499,7 @@ static enum status execute(struct applier *applier, struct applied *work, struct
     }
     CHECK(work->kind == APPLIED_ENTRY);
     applier->current = work;
+    work->revision_before = machine_revision(machine);
     maintenance_meter_begin(&applier->meter, applier->options.store, &work->maintenance);
     atomic_fetch_add(&applier->entries, 1);
     return machine_execute(machine, work->index, work->term, buffer_slice(&work->entry), on_result,

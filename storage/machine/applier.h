@@ -40,7 +40,9 @@ struct applied {
     uint64_t state_index;
     uint64_t state_hash[2];
     uint64_t state_time_ms;
-    struct maintenance_report maintenance; /* Filled in for APPLIED_ENTRY. */
+    /* Filled in for APPLIED_ENTRY. */
+    uint64_t revision_before;
+    struct maintenance_report maintenance;
     void *data; /* The consensus thread's. */
     /* Set by another owner: the apply thread calls this instead of the callbacks of the options. */
     void (*on_done)(struct applied *work);

@@ -33,7 +33,7 @@ struct file {
     uint64_t first_index;
     uint64_t last_index;
     uint64_t bytes;
-    uint64_t last_ms; /* The time of its last step; if an earlier process wrote it, when it did. */
+    uint64_t last_ms; /* The time of its last step. A closed file has it as its time of change. */
     /* Where who reads goes on: the steps up to seen_index are in the first seen_bytes. */
     uint64_t seen_bytes;
     uint64_t seen_index;
@@ -160,11 +160,13 @@ static enum status close_left_over(struct journal_files *files, struct file *fil
            step.first_index == next) {
         next = step.index + 1;
         file->bytes = bytes.size - walk.size;
+        file->last_ms = step.time_ms;
     }
     file->last_index = next - 1;
     if (status == STATUS_OK && next > file->first_index) {
         name_of(file, false, closed);
-        if (ftruncate(fd, (off_t)file->bytes) != 0 || fsync(fd) != 0 ||
+        if (ftruncate(fd, (off_t)file->bytes) != 0 ||
+            files_set_time(fd, file->last_ms, name, NULL) != STATUS_OK || fsync(fd) != 0 ||
             renameat(files->directory_fd, name, files->directory_fd, closed) != 0 ||
             fsync(files->directory_fd) != 0) {
             status = files_error("repair the last file in", files->directory, error);
@@ -303,6 +305,9 @@ static enum status close_file(struct journal_files *files, struct error *error)
 
     name_of(file, true, name);
     name_of(file, false, closed);
+    if (files_set_time(files->fd, file->last_ms, name, error) != STATUS_OK) {
+        return error_prefix(error, "\"%s\"", files->directory);
+    }
     rv = file->bytes == 0 ? unlinkat(files->directory_fd, name, 0)
                           : renameat(files->directory_fd, name, files->directory_fd, closed);
     if (rv != 0) {

@@ -269,6 +269,8 @@
 
 /* The first at which nodes repair themselves after damage, and find forks. */
 #define FEATURE_LEVEL_REPAIR 6
+/* The leader knows MEMBER_CHANGE_ACCEPT_TIME. */
+#define FEATURE_LEVEL_TIME 6U
 
 /* What the programs of the first level take at most: limits.h has what the later ones take. */
 #define FEATURE_FIRST_ITEM_BYTES (1u << 20)

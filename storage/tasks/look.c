@@ -464,6 +464,44 @@ enum status look_schedules(struct view *view, uint64_t namespace_id, enum list_o
     return view_walk_page(view, &walk, position);
 }
 
+struct planned_walk {
+    struct view *view;
+    due_schedule_cb cb;
+    void *data;
+};
+
+static enum status take_planned(void *data, struct slice key, struct slice payload, bool *taken)
+{
+    const struct planned_walk *walk = data;
+    struct schedule_row row;
+    uint64_t namespace_id;
+    uint64_t due_ms;
+    struct slice id;
+    enum status status = key_parse_schedule_due(key, &due_ms, &namespace_id, &id)
+                             ? schedule_read(walk->view->txn, namespace_id, id, &row)
+                             : STATUS_CORRUPT;
+
+    (void)payload;
+    if (status == STATUS_OK) {
+        *taken = walk->cb(walk->data, namespace_id, &row);
+    }
+    return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
+}
+
+enum status look_planned_schedules(struct view *view, struct buffer *position, due_schedule_cb cb,
+                                   void *data)
+{
+    struct planned_walk schedules = {view, cb, data};
+    const struct view_walk walk = {
+        .prefix = key_prefix(KEY_SCHEDULE_DUE),
+        .order = ORDER_ASC,
+        .take = take_planned,
+        .data = &schedules,
+    };
+
+    return view_walk_page(view, &walk, position);
+}
+
 enum status look_due_schedules(struct view *view, uint64_t now_ms, due_schedule_cb cb, void *data)
 {
     struct key prefix = key_prefix(KEY_SCHEDULE_DUE);

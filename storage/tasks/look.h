@@ -91,6 +91,10 @@ MUST_USE enum status look_schedules(struct view *view, uint64_t namespace_id, en
                                     struct buffer *position, schedule_row_cb cb, void *data);
 /* Those that are due at @now_ms, of all namespaces, until @cb gives false. */
 typedef bool (*due_schedule_cb)(void *data, uint64_t namespace_id, const struct schedule_row *row);
+/* A page of all schedules that are not paused, in the order of their next times. */
+MUST_USE enum status look_planned_schedules(struct view *view, struct buffer *position,
+                                            due_schedule_cb cb, void *data);
+/* Those whose next time is @now_ms or earlier. */
 MUST_USE enum status look_due_schedules(struct view *view, uint64_t now_ms, due_schedule_cb cb,
                                         void *data);
 

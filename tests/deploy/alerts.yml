@@ -351,6 +351,26 @@ tests:
       - {expr: *firing, eval_time: 9m, exp_samples: []}
       - {expr: *firing, eval_time: 11m, exp_samples: [{labels: '{alertname="HoldfastClock"}', value: 1}]}
 
+  - name: HoldfastMemberClock
+    interval: 15s
+    input_series:
+      - {series: 'up{job="holdfast"}', values: '1x80'}
+      - {series: 'holdfast_member_clock_offset_seconds{job="holdfast",instance="a",member="a"}', values: '10x80'}
+      - {series: 'holdfast_member_clock_offset_seconds{job="holdfast",instance="a",member="b"}', values: '-11x80'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 9m, exp_samples: []}
+      - {expr: *firing, eval_time: 11m, exp_samples: [{labels: '{alertname="HoldfastMemberClock"}', value: 1}]}
+
+  - name: HoldfastTimeHeld
+    interval: 15s
+    input_series:
+      - {series: 'up{job="holdfast"}', values: '1x80'}
+      - {series: 'holdfast_time_held{job="holdfast",instance="a"}', values: '1x80'}
+      - {series: 'holdfast_clock_offset_seconds{job="holdfast",instance="a"}', values: '-700000x80'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 30s, exp_samples: []}
+      - {expr: *firing, eval_time: 11m, exp_samples: [{labels: '{alertname="HoldfastTimeHeld"}', value: 1}]}
+
   - name: HoldfastQuota
     interval: 15s
     input_series:

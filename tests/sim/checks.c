@@ -5,12 +5,15 @@
 
 #include "base/core/check.h"
 #include "base/core/memory.h"
+#include "raft/protocols/cluster_time.h"
 #include "storage/schema/command.h"
 #include "storage/schema/entry.h"
 #include "tests/sim/cluster_private.h"
 
-/* The cluster's time follows the median of the voters' clocks slowly. */
+/* A wrong minority of the clocks moves cluster time by less. */
 #define TIME_AHEAD_MS 1000u
+/* The most that can pass between two entries without a step, in the longest run. */
+#define TIME_IDLE_MS 600000u
 /* What is committed is executed by then, when all is well. */
 #define EXECUTED_MS 200u
 
@@ -49,13 +52,19 @@ bool checks_entry(struct node *node, uint64_t index, uint64_t hash)
 void checks_time(struct node *node, uint64_t index, uint64_t time_ms)
 {
     struct cluster *cluster = node->cluster;
-    uint64_t true_ms = WALL_EPOCH_MS + sim_now_ms(cluster->sim);
+    uint64_t true_ms = cluster_true_ms(cluster);
 
     SIM_EXPECT(cluster->sim, time_ms >= cluster->last_time_ms, "time goes back at index %" PRIu64,
                index);
-    SIM_EXPECT(cluster->sim, time_ms <= true_ms + TIME_AHEAD_MS,
+    SIM_EXPECT(cluster->sim, time_ms <= true_ms + cluster->clocks.ahead_ms + TIME_AHEAD_MS,
                "the cluster's time is %" PRIu64 " ms ahead at index %" PRIu64, time_ms - true_ms,
                index);
+    if (cluster->last_time_ms != 0 &&
+        time_ms > cluster->last_time_ms + CLUSTER_TIME_MOST_STEP_MS + TIME_IDLE_MS) {
+        SIM_EXPECT(cluster->sim, cluster->clocks.has_consent,
+                   "time steps by more than 7 days without consent at index %" PRIu64, index);
+        cluster->clocks.has_consent = false;
+    }
     cluster->last_time_ms = time_ms;
     cluster->model.time_ms = time_ms;
 }
@@ -73,6 +82,11 @@ static void check_op(struct cluster *cluster, struct op *op, uint64_t index)
                op->number);
     SIM_EXPECT(cluster->sim, position > op->after_position,
                "command %" PRIu64 " comes before one that was acknowledged earlier", op->number);
+    SIM_EXPECT(cluster->sim,
+               !cluster->clocks.must_not_lag ||
+                   cluster->last_time_ms + CLUSTER_TIME_LEAST_STEP_MS >= op->true_ms,
+               "what command %" PRIu64 " writes would expire %" PRIu64 " ms early", op->number,
+               op->true_ms - cluster->last_time_ms);
     op->position = position;
     op->index = index;
 }

@@ -100,6 +100,7 @@ static void send_try(struct node *node, struct request *request)
     op->is_out = true;
     op->sent_ms = sim_now_ms(cluster->sim);
     op->after_position = cluster->acknowledged_position;
+    op->true_ms = cluster_true_ms(cluster);
     op->call = histories_now(&cluster->histories);
     request->call = request->call == 0 ? op->call : request->call;
     op->submission.base.kind = NODE_REQUEST_WRITE;

@@ -352,6 +352,11 @@ bool cluster_hand_over(struct cluster *cluster, unsigned number)
     return true;
 }
 
+uint64_t cluster_true_ms(const struct cluster *cluster)
+{
+    return WALL_EPOCH_MS + sim_now_ms(cluster->sim) + cluster->clocks.slept_ms;
+}
+
 void cluster_jump_clock(struct cluster *cluster, unsigned number, int64_t offset_ms)
 {
     cluster->nodes[number].wall_offset_ms = offset_ms;

@@ -158,6 +158,7 @@ void cluster_status(const struct cluster *cluster, unsigned node, struct node_st
 int cluster_leader(const struct cluster *cluster); /* -1: none. */
 uint64_t cluster_term(const struct cluster *cluster, unsigned node);
 uint64_t cluster_applied(const struct cluster *cluster, unsigned node);
+uint64_t cluster_true_ms(const struct cluster *cluster); /* What a right clock shows. */
 uint64_t cluster_time_ms(const struct cluster *cluster); /* The last stamp that was executed. */
 uint64_t cluster_highest(const struct cluster *cluster); /* Executed by any node. */
 bool cluster_needs_state(const struct cluster *cluster, unsigned node);

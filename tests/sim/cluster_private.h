@@ -53,6 +53,7 @@ struct op {
     enum op_fate fate;
     uint64_t position; /* Where it was executed; 0: it was not. */
     uint64_t index;
+    uint64_t true_ms; /* When it was submitted. */
     uint64_t after_position; /* What was acknowledged before it was sent. */
     uint64_t call;           /* A moment (history.h). */
     uint64_t executed;       /* Another: when a node executed it first, and what came of it. */
@@ -143,8 +144,18 @@ struct node {
     uint64_t snapshots;
 };
 
+/* What time_cases.c has done to the clocks, and what cluster time may do therefore. */
+struct clocks {
+    uint64_t slept_ms;    /* True time is so far ahead of the monotonic clocks. */
+    uint64_t restored_ms; /* For the nodes that start. */
+    uint64_t ahead_ms;    /* A majority of the clocks is, or was, so far ahead. */
+    bool has_consent;     /* To one step of any length. */
+    bool must_not_lag;
+};
+
 struct cluster {
     struct sim *sim;
+    struct clocks clocks;
     struct cluster_options options;
     struct node_limits limits;
     struct node nodes[MAX_NODES];

@@ -5,7 +5,7 @@
  *   sim --seed N        one seed, traced; --notes traces every message
  *       --until-ms T --without-faults 1,4,7    less of it
  *   sim --shrink N      find out what of a failing seed is needed
- *   --only KIND         pairs, repair-cases or false-alarms instead of the usual run (run.h)
+ *   --only KIND         pairs, repair-cases, time-cases or false-alarms instead of the usual run
  *   --mutation NAME     with a planted bug (a build with --enable-mutations): of many seeds, the
  *                       lowest that shows it
  *   --mutations         their names
@@ -57,6 +57,7 @@ static const char *const kinds[] = {
     [RUN_RANDOM] = "random",
     [RUN_PAIR] = "pairs",
     [RUN_REPAIR_CASE] = "repair-cases",
+    [RUN_TIME_CASE] = "time-cases",
     [RUN_FALSE_ALARM] = "false-alarms",
 };
 
@@ -384,10 +385,11 @@ static bool parse_kind(const char *name)
 
 static int usage(void)
 {
-    (void)fprintf(stderr, "usage: sim --seeds A B | --seconds N [--from A] | --shrink N |\n"
-                          "           --seed N [--notes] [--until-ms T] [--without-faults K,K...]\n"
-                          "       another kind of run: --only pairs|repair-cases|false-alarms\n"
-                          "       with a planted bug: --mutation NAME; their names: --mutations\n");
+    (void)fprintf(stderr,
+                  "usage: sim --seeds A B | --seconds N [--from A] | --shrink N |\n"
+                  "           --seed N [--notes] [--until-ms T] [--without-faults K,K...]\n"
+                  "       another kind of run: --only pairs|repair-cases|time-cases|false-alarms\n"
+                  "       with a planted bug: --mutation NAME; their names: --mutations\n");
     return 2;
 }
 

@@ -8,6 +8,7 @@
 #include "tests/sim/pairs.h"
 #include "tests/sim/repair_cases.h"
 #include "tests/sim/scenarios.h"
+#include "tests/sim/time_cases.h"
 
 #define FAULTS_MS   44000u
 #define PROGRESS_MS 5000u
@@ -287,6 +288,9 @@ static bool run_random(struct run *run)
     if (run->failed_ms == 0 && run->until_ms == 0 && run->seed % SCENARIO_SEEDS == 7) {
         return repair_cases_run(run, run->seed / SCENARIO_SEEDS);
     }
+    if (run->failed_ms == 0 && run->until_ms == 0 && run->seed % SCENARIO_SEEDS == 3) {
+        return time_cases_run(run, run->seed / SCENARIO_SEEDS);
+    }
     return run->failed_ms == 0;
 }
 
@@ -330,6 +334,8 @@ bool run_seed(struct run *run)
         return pairs_run(run);
     case RUN_REPAIR_CASE:
         return repair_cases_run(run, run->seed);
+    case RUN_TIME_CASE:
+        return time_cases_run(run, run->seed);
     case RUN_FALSE_ALARM:
         return run_false_alarm(run);
     case RUN_RANDOM:

@@ -1,7 +1,7 @@
 /* One random run of a seed: 60 simulated seconds, of which the last 16 are without faults, but for
  * a node that may stay dead; then a leader must come, work go on, and all agree. Two seeds in
- * five run at a distance (distance.h), and one in ten each is followed by a scenario (scenarios.h)
- * and by a case of repair_cases.h. */
+ * five run at a distance (distance.h), and one in ten each is followed by a scenario (scenarios.h),
+ * by a case of repair_cases.h, and by one of time_cases.h. */
 #ifndef HOLDFAST_TESTS_SIM_RUN_H
 #define HOLDFAST_TESTS_SIM_RUN_H
 
@@ -14,6 +14,7 @@ enum run_kind {
     RUN_RANDOM,
     RUN_PAIR,        /* Only pairs.h. */
     RUN_REPAIR_CASE, /* Only repair_cases.h. */
+    RUN_TIME_CASE,   /* Only time_cases.h. */
     RUN_FALSE_ALARM, /* Short, without a real state, and with many transfers. */
 };
 

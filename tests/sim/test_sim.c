@@ -17,6 +17,7 @@
 #include "tests/lib/base/patience.h"
 #include "tests/sim/fixture.h"
 #include "tests/sim/run.h"
+#include "tests/sim/time_cases.h"
 
 #define FIRST_SEED    1u
 #define STAMP_SOON_MS 50u
@@ -506,7 +507,6 @@ static uint64_t run_to_stamp(struct sim_fixture *f)
     return sim_now_ms(f->sim);
 }
 
-/* Two clocks are there then, and the earlier one is followed, be it the wrong one or not. */
 static void time_goes_on_with_a_wrong_clock_and_a_dead_node(void **state)
 {
     static const int64_t wrong_ms[] = {HOUR_MS, -HOUR_MS};
@@ -563,6 +563,18 @@ static void a_stop_of_all_while_clocks_jump_does_not_bring_time_forward(void **s
         cluster_restart(f.cluster, leader);
     }
     sim_fixture_close(&f);
+}
+
+static void time_stays_right_through_sleeps_stops_and_wrong_clocks(void **state)
+{
+    (void)state;
+    for (unsigned seed = 0; seed < TIME_CASES * test_rounds(1, 20); seed++) {
+        struct run run = {.seed = seed, .kind = RUN_TIME_CASE};
+
+        if (!run_seed(&run)) {
+            fail_msg("sim --only time-cases --seed %u: %s", seed, run.failure);
+        }
+    }
 }
 
 static char *trace_of(uint64_t seed, uint64_t *digest)
@@ -632,6 +644,7 @@ int main(void)
         cmocka_unit_test(the_leader_pauses_after_costly_maintenance),
         cmocka_unit_test(maintenance_is_proposed_when_something_is_due),
         cmocka_unit_test(a_leader_that_hears_no_clock_but_its_own_waits),
+        cmocka_unit_test(time_stays_right_through_sleeps_stops_and_wrong_clocks),
         cmocka_unit_test(time_goes_on_with_a_wrong_clock_and_a_dead_node),
         cmocka_unit_test(a_stop_of_all_while_clocks_jump_does_not_bring_time_forward),
         cmocka_unit_test(the_same_seed_gives_the_same_run_byte_for_byte),

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/os/clock.h"
 #include "base/core/memory.h"
 #include "base/net/address.h"
 #include "base/os/files.h"
@@ -229,6 +230,17 @@ static json_t *made_to_json(const char *directory, const struct offline_made *ma
                      start.size);
 }
 
+/* The new cluster's first entry takes this step, however long it is. */
+static void append_time_step(struct buffer *out, uint64_t state_ms)
+{
+    const uint64_t wall_ms = clock_wall_ms();
+    char time_text[TEXT_TIME_BYTES];
+
+    text_time(wall_ms, time_text);
+    buffer_append_format(out, "  this machine's time: %s%s\n", time_text,
+                         wall_ms > state_ms ? "; everything due in between will expire" : "");
+}
+
 void cli_offline_print_made(struct cli *cli, const char *directory, const struct offline_made *made)
 {
     struct buffer start = BUFFER_EMPTY;
@@ -256,12 +268,12 @@ void cli_offline_print_made(struct cli *cli, const char *directory, const struct
     buffer_append_format(out,
                          " is ready: the first node of the new cluster %s\n"
                          "  state: revision %" PRIu64 " of cluster %s,\n"
-                         "         %s by that cluster's clock; new revisions begin at %" PRIu64 "\n"
-                         "\n"
-                         "Start it without --initial-cluster:\n"
-                         "  ",
+                         "         %s by that cluster's clock; new revisions begin at %" PRIu64
+                         "\n",
                          made->identity.cluster_id, made->old_revision, made->old_cluster_id,
                          time_text, made->revision);
+    append_time_step(out, made->time_ms);
+    buffer_append_string(out, "\nStart it without --initial-cluster:\n  ");
     text_append_escaped(out, buffer_slice(&start), TEXT_LINE);
     buffer_append_byte(out, '\n');
     append_authority(out, directory, made);
@@ -350,12 +362,13 @@ static void print_plan(struct cli *cli, const char *directory, const struct offl
                          "  state: revision %" PRIu64 ", executed up to log index %" PRIu64 "\n"
                          "  log: up to index %" PRIu64 " of term %" PRIu64 ", %" PRIu64
                          " %s newer than the state\n"
-                         "  newest entry: %s, by the cluster's clock\n"
-                         "\n",
+                         "  newest entry: %s, by the cluster's clock\n",
                          facts->identity.name, facts->identity.cluster_id, facts->members.n,
                          facts->members.n == 1 ? "" : "s", facts->state.revision,
                          facts->state.applied_index, facts->last_index, facts->last_term,
                          facts->n_entries, entries(facts->n_entries), time_text);
+    append_time_step(out, facts->time_ms);
+    buffer_append_byte(out, '\n');
     append_others(out, facts);
     cli_offline_append_doubt(out, facts);
     if (facts->unfinished.was_removed) {

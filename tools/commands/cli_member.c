@@ -435,6 +435,30 @@ static enum cli_exit run_transfer(struct cli *cli)
     return CLI_OK;
 }
 
+static enum cli_exit run_time_accept(struct cli *cli)
+{
+    struct client_request request = {.method = "POST"};
+    json_t *body = json_pack("{s:s}", "date", operand(cli, 0));
+    json_t *answer;
+    enum cli_exit code;
+
+    if (body == NULL) {
+        return cli_fail(cli, CLI_USAGE, "DATE must be today's date in the form YYYY-MM-DD");
+    }
+    buffer_append_string(&request.path, "/v1/cluster/time");
+    cli_set_json(&request, body);
+    code = change(cli, &request, &answer);
+    if (code == CLI_OK && cli->options->as_json && answer != NULL) {
+        cli_print_json(cli, answer);
+    } else if (code == CLI_OK) {
+        buffer_append_string(&cli->out, json_is_true(json_object_get(answer, "stepped"))
+                                            ? "cluster time has stepped to the clocks\n"
+                                            : "cluster time is not held\n");
+    }
+    json_decref(answer);
+    return code;
+}
+
 static enum cli_exit run_drain(struct cli *cli)
 {
     bool drains = !cli_given(cli->options, CLI_UNDO);
@@ -569,6 +593,25 @@ const struct cli_command cli_leadership_commands[] = {
                 "  holdfast transfer --to n2\n",
         .flags = CLI_FLAG(TO),
         .run = run_transfer,
+    },
+    {
+        .group = "time",
+        .name = "accept",
+        .operands = "DATE",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "let cluster time step to the clocks after more than 7 days",
+        .text = "If the voters' clocks are more than 7 days ahead of cluster time, as after a long "
+                "stop, the cluster holds its time. This command allows the step, which expires "
+                "everything that was due in between, also recent writes with a shorter TTL.\n"
+                "\n"
+                "DATE is today's date, as YYYY-MM-DD. Take it from a calendar, not from these "
+                "machines: the cluster refuses it if its clocks differ by more than a day. Unless "
+                "time is held, the command changes nothing.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast time accept 2030-01-31\n",
+        .run = run_time_accept,
     },
     {
         .name = "drain",

@@ -74,6 +74,19 @@ static void add_round_trip(struct table *table, const json_t *member)
     }
 }
 
+static void add_clock(struct table *table, const json_t *member)
+{
+    const json_int_t ms = number_of(member, "clock_offset_ms");
+
+    if (!json_is_integer(json_object_get(member, "clock_offset_ms"))) {
+        table_add_string(table, "");
+    } else if (llabs(ms) < 1000) {
+        table_add_string(table, "in sync");
+    } else {
+        table_add_format(table, "%+" JSON_INTEGER_FORMAT " s", ms / 1000);
+    }
+}
+
 static bool is_true(const json_t *object, const char *name)
 {
     return json_is_true(json_object_get(object, name));
@@ -125,6 +138,7 @@ static void add_member(struct table *table, const json_t *cluster, const json_t 
     cli_add_cell(table, member, "peer_address");
     cli_add_cell(table, member, "zone");
     table_add_string(table, common_version(cluster) == NULL ? text_of(member, "version") : "");
+    add_clock(table, member);
 }
 
 static void print_line(struct cli *cli, const char *name, const json_t *object, const char *member)
@@ -313,12 +327,14 @@ static void warn_of_lag(struct cli *cli, const json_t *cluster, const char *memb
     }
 }
 
-/* What expires and what is restored to a time goes by the cluster's time. */
+/* For nodes up to release 0.5.0, which do not report their members' clocks, nor this warning. */
 static void warn_of_clocks(struct cli *cli, const json_t *cluster)
 {
     json_int_t offset_ms = number_of(cluster, "clock_offset_ms");
 
-    if (llabs(offset_ms) > CLOCK_OFFSET_WARNING_MS) {
+    if (llabs(offset_ms) > CLOCK_OFFSET_WARNING_MS &&
+        json_object_get(json_array_get(json_object_get(cluster, "members"), 0),
+                        "clock_offset_ms") == NULL) {
         buffer_append_format(&cli->out,
                              "warning: the cluster time is %lld s %s the nodes' clocks and is "
                              "slowly converging with them\n",
@@ -454,8 +470,9 @@ static void print_possible_loss(struct cli *cli, const json_t *cluster)
 
 static void print_cluster(struct cli *cli, const json_t *cluster)
 {
-    static const char *const names[] = {"NAME", "ROLE", "STATE", "LAG", "RTT", "LAST SEEN",
-                                        "API ADDRESS", "PEER ADDRESS", "ZONE", "VERSION", NULL};
+    static const char *const names[] = {"NAME", "ROLE",      "STATE",       "LAG",
+                                        "RTT",  "LAST SEEN", "API ADDRESS", "PEER ADDRESS",
+                                        "ZONE", "VERSION",   "CLOCK",       NULL};
     const json_t *members = json_object_get(cluster, "members");
     struct table table;
     size_t start;
@@ -567,21 +584,23 @@ const struct cli_command cli_status_commands[] = {
         .name = "status",
         .operands = "",
         .summary = "show the members, the leader and any problems",
-        .text = "Queries one node, and works without a leader. Warnings are printed below the "
-                "table. LAG is the number of log entries that a member lacks, with the age of the "
-                "oldest, and RTT is its round-trip time from the queried node. If there is no "
-                "leader, the output shows what that node may be missing, and the exit status is 5. "
-                "With --all, the command "
-                "queries every endpoint and member for its own view, and the exit status is 5 if "
-                "any of them is not ready. With --rates, it instead shows requests and finished "
-                "tasks for the last 5 minutes, or for the last hour with --all.\n"
-                "\n"
-                "Examples:\n"
-                "  holdfast status\n"
-                "  holdfast status --all\n"
-                "  holdfast status --rates\n"
-                "  holdfast status --wait --timeout 2m     # until all members are healthy\n"
-                "  holdfast status -o json | jq .leader\n",
+        .text =
+            "Queries one node, and works without a leader. Warnings are printed below the "
+            "table. LAG is the number of log entries that a member lacks, with the age of the "
+            "oldest, RTT is its round-trip time from the queried node, and CLOCK is how far its "
+            "clock is ahead of the majority. If there is no "
+            "leader, the output shows what that node may be missing, and the exit status is 5. "
+            "With --all, the command "
+            "queries every endpoint and member for its own view, and the exit status is 5 if "
+            "any of them is not ready. With --rates, it instead shows requests and finished "
+            "tasks for the last 5 minutes, or for the last hour with --all.\n"
+            "\n"
+            "Examples:\n"
+            "  holdfast status\n"
+            "  holdfast status --all\n"
+            "  holdfast status --rates\n"
+            "  holdfast status --wait --timeout 2m     # until all members are healthy\n"
+            "  holdfast status -o json | jq .leader\n",
         .flags = CLI_FLAG(ALL) | CLI_FLAG(WAIT) | CLI_FLAG(RATES),
         .check = check_status,
         .run = run_status,

@@ -32,6 +32,12 @@ function roundTripOf(member, cluster) {
 	return member.round_trip_ms === 0 ? `<\u00a0${duration(1)}` : duration(member.round_trip_ms)
 }
 
+/** @param {Member} member */
+function clockOf({ clock_offset_ms: ms }) {
+	if (ms === null || ms === undefined) return '–'
+	return Math.abs(ms) < 1000 ? 'in sync' : `${duration(Math.abs(ms))} ${ms > 0 ? 'ahead' : 'behind'}`
+}
+
 /** @param {Cluster} cluster */
 function membersTable(cluster) {
 	const heard = (/** @type {Member} */ it) =>
@@ -44,6 +50,7 @@ function membersTable(cluster) {
 			['State', it => stateOf(it, cluster), 'short'],
 			['Lag', lagOf, 'number'],
 			['Round trip', it => roundTripOf(it, cluster), 'number'],
+			['Clock', clockOf, 'number'],
 			['Last seen', heard, 'number'],
 			['Free disk', it => (it.free_disk_bytes === null || isSilent(it, cluster) ? '–' : bytes(it.free_disk_bytes)), 'number'],
 			['Action', it => it.role === 'voter' && drainButton(it, cluster), 'action']

@@ -615,6 +615,8 @@ export interface components {
             lag_ms: number;
             /** @description The shortest of the last ten round trips from the responding node; null if none was measured. */
             round_trip_ms: number | null;
+            /** @description How far the member's clock is ahead of the majority clock; negative if behind, and null if not known. */
+            clock_offset_ms?: number | null;
             last_contact_ms: number | null;
             /** @description Whether the member is responsive, reachable, and has enough disk space. */
             healthy: boolean;
@@ -1019,7 +1021,7 @@ export interface components {
         };
         Readiness: {
             ready: boolean;
-            /** @description Machine-readable warnings; later versions may add more: state-differs, states-split, clock-offset, archive-behind, archive-space-low, archive-retention-short, restore-slow, archive-unprotected, issuer-keys-failing, mirror-failing, sentry-failing, mirror-behind, no-majority, no-leader, member-silent, member-unreachable, disk-nearly-full, member-not-encrypted, member-falls-behind, member-lags, member-copied, member-in-doubt, member-damaged, member-diverged, transfer-failing, api-open, certificate-expires, certificate-unusable, archives-differ, mirrors-differ, time-zone-missing. */
+            /** @description Machine-readable warnings; later versions may add more: state-differs, states-split, clock-offset, time-held, member-clock, archive-behind, archive-space-low, archive-retention-short, restore-slow, archive-unprotected, issuer-keys-failing, mirror-failing, sentry-failing, mirror-behind, no-majority, no-leader, member-silent, member-unreachable, disk-nearly-full, member-not-encrypted, member-falls-behind, member-lags, member-copied, member-in-doubt, member-damaged, member-diverged, transfer-failing, api-open, certificate-expires, certificate-unusable, archives-differ, mirrors-differ, time-zone-missing. */
             warnings?: string[];
             /** @description Human-readable messages about members and certificates that need attention. */
             details?: string[];
@@ -1522,6 +1524,19 @@ export interface components {
         TransactionResult: {
             revision: number;
             results: components["schemas"]["OperationResult"][];
+        };
+        TimeConsent: {
+            /**
+             * Format: date
+             * @description Today's date. It must be within a day of the voters' clocks.
+             */
+            date: string;
+        };
+        TimeStep: {
+            /** @description Whether this request has waited for a step. */
+            stepped: boolean;
+            done: boolean;
+            detail: string | null;
         };
         Transfer: {
             /** @description The name of the new leader, which must be a voter; null to let the cluster choose. */

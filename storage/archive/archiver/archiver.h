@@ -60,6 +60,9 @@ struct archiver_options {
     bool (*is_substitute)(void *data, const char *url);
     /* Likewise: it may have still to execute what was acknowledged before. May be NULL. */
     bool (*is_behind)(void *data);
+    /* Likewise: a time that cluster time has reached, or 0. Backups are dated and expire by it, so
+     * that one wrong clock removes nothing. May be NULL. */
+    uint64_t (*time_ms)(void *data);
     void *turn_data;
     /* The archiver's thread, every now and then: archiver_needs_after() may have changed. May be
      * NULL. */
@@ -144,7 +147,7 @@ struct archiver_status {
     uint64_t restore_ms;           /* That a restore of all of it would take, about. */
     struct archiver_forecast forecast;
     /* The last restore that was tried and gave what it should. */
-    uint64_t verified_ms; /* By the wall clock; 0: none is known. */
+    uint64_t verified_ms; /* In cluster time; 0: none is known. */
     uint64_t verified_revision;
     uint64_t verify_took_ms;
     /* Since the start. */

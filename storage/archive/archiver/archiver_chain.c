@@ -284,19 +284,27 @@ enum status archiver_spend(struct archiver *archiver, uint64_t bytes, struct err
                : STATUS_OK;
 }
 
-/* A clock that was ahead must not keep the next full away until that time has come. */
-static uint64_t wall_age_ms(uint64_t then_ms)
+uint64_t archiver_time_ms(const struct archiver *archiver)
 {
-    uint64_t wall_ms = clock_wall_ms();
+    const struct archiver_options *options = &archiver->options;
+    const uint64_t time_ms = options->time_ms == NULL ? 0 : options->time_ms(options->data);
 
-    return wall_ms > then_ms ? wall_ms - then_ms : then_ms - wall_ms;
+    return time_ms > archiver->catalog.last_time_ms ? time_ms : archiver->catalog.last_time_ms;
+}
+
+/* A backup of release 0.5.0 has the time of a wall clock, which may have been far ahead. */
+uint64_t archiver_age_ms(const struct archiver *archiver, uint64_t then_ms)
+{
+    const uint64_t now_ms = archiver_time_ms(archiver);
+
+    return now_ms > then_ms ? now_ms - then_ms : then_ms - now_ms;
 }
 
 bool archiver_full_is_due(const struct archiver *archiver)
 {
     const struct catalog_full *last = &archiver->status.last_full;
     const struct full_costs costs = {
-        .age_ms = wall_age_ms(last->created_ms) + archiver->full_early_ms,
+        .age_ms = archiver_age_ms(archiver, last->created_ms) + archiver->full_early_ms,
         .making_ms = last->content_bytes * 1000 / archiver->options.bytes_per_second +
                      (archiver->is_large ? archiver->restore.import_ms : 0),
         .import_ms = archiver->restore.import_ms,
@@ -308,5 +316,6 @@ bool archiver_full_is_due(const struct archiver *archiver)
 
 bool archiver_full_is_overdue(const struct archiver *archiver)
 {
-    return wall_age_ms(archiver->status.last_full.created_ms) >= archiver->options.schedule.full_ms;
+    return archiver_age_ms(archiver, archiver->status.last_full.created_ms) >=
+           archiver->options.schedule.full_ms;
 }

@@ -307,7 +307,9 @@ static enum status launch(struct archiver *archiver, struct error *error)
     }
     /* Retention counts from the time of a backup's contents, so that erased data leaves on time. */
     if (jobs->kind != JOB_EXPORT_COPY) {
-        jobs->contents_ms = clock_wall_ms();
+        const uint64_t time_ms = archiver_time_ms(archiver);
+
+        jobs->contents_ms = time_ms == 0 ? 1 : time_ms; /* 0 stands for an unreadable manifest. */
     }
     options.full.now_ms = jobs->contents_ms;
     memcpy(options.hash, jobs->hash, sizeof options.hash);

@@ -12,12 +12,12 @@ static uint64_t elapsed_ms(uint64_t from_ms, uint64_t to_ms)
 }
 
 /* The age of a step with the cluster time @time_ms. Cluster time counts up to the last appended
- * step, and the monotonic clock after it. Before the first append, only the wall clock is known. */
-static uint64_t step_age_ms(uint64_t time_ms, const struct journal_statistics *journal,
-                            uint64_t now_ms)
+ * step, and the monotonic clock after it. */
+static uint64_t step_age_ms(const struct archiver *archiver, uint64_t time_ms,
+                            const struct journal_statistics *journal, uint64_t now_ms)
 {
     if (journal->appended_ms == 0) {
-        return elapsed_ms(time_ms, clock_wall_ms());
+        return elapsed_ms(time_ms, archiver_time_ms(archiver));
     }
     return elapsed_ms(time_ms, journal->last_time_ms) + elapsed_ms(journal->appended_ms, now_ms);
 }
@@ -41,7 +41,7 @@ static uint64_t first_waiting_ms(const struct archiver *archiver, uint64_t index
     }
     buffer_close(&steps);
     /* 0: what is archived is not known yet. */
-    age_ms = index == 0 ? 0 : step_age_ms(time_ms, journal, now_ms);
+    age_ms = index == 0 ? 0 : step_age_ms(archiver, time_ms, journal, now_ms);
     return age_ms < now_ms ? now_ms - age_ms : 1;
 }
 

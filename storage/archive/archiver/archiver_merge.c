@@ -132,7 +132,7 @@ static void add_merged(struct archiver *archiver, const struct delta_facts *fact
 static enum status finish(struct archiver *archiver, struct error *error)
 {
     struct delta_facts facts = *merge_facts(archiver->merge);
-    uint64_t now_ms = clock_wall_ms();
+    uint64_t now_ms = archiver_time_ms(archiver);
     size_t n = merge_count(archiver->merge);
     uint64_t bytes = 0;
     enum status status = STATUS_OK;

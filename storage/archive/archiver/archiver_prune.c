@@ -118,7 +118,7 @@ static enum status prune_to(struct archiver *archiver, uint64_t max_bytes, struc
     policy.max_bytes = max_bytes;
     policy.in_use_index = archiver->jobs.in_use_index;
     policy.has_no_writer = archiver->is_local && archiver->jobs.running == NULL;
-    retention_plan(&archiver->catalog, &policy, clock_wall_ms(), &plan);
+    retention_plan(&archiver->catalog, &policy, archiver_time_ms(archiver), &plan);
     status = remove_planned(archiver, &plan, error);
     has_more = status == STATUS_END;
     status = has_more ? STATUS_OK : status;

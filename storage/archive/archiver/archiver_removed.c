@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "base/core/wire.h"
-#include "base/os/clock.h"
 #include "base/os/log.h"
 #include "storage/archive/archiver/archiver_private.h"
 #include "storage/archive/backup/prune.h"
@@ -16,15 +15,13 @@ static bool on_removed(void *data, const struct removed_member_row *row)
     return true;
 }
 
-/* Append their ids. Gives the cluster's time too. */
-static enum status list_removed(struct store *store, struct buffer *ids, uint64_t *time_ms,
-                                struct error *error)
+/* Append their ids. */
+static enum status list_removed(struct store *store, struct buffer *ids, struct error *error)
 {
     struct view view = {.txn = NULL};
     enum status status = view_begin(store, &view, error);
 
     if (status == STATUS_OK) {
-        *time_ms = view.state->time_ms;
         status = view_removed_members(&view, on_removed, ids);
         view_end(&view);
         if (status != STATUS_OK) {
@@ -36,9 +33,7 @@ static enum status list_removed(struct store *store, struct buffer *ids, uint64_
     return status;
 }
 
-/* @now_ms is by the cluster's time or this node's clock, whichever is earlier. */
-static enum status prune_chain(struct archiver *archiver, uint64_t id, uint64_t now_ms,
-                               struct error *error)
+static enum status prune_chain(struct archiver *archiver, uint64_t id, struct error *error)
 {
     char base[NAMES_BASE_BYTES];
     struct retention_plan plan;
@@ -54,7 +49,8 @@ static enum status prune_chain(struct archiver *archiver, uint64_t id, uint64_t 
         return status;
     }
     if (retention_plan_abandoned(&catalog, &archiver->options.retention,
-                                 archiver->status.last_full.index, now_ms, &plan)) {
+                                 archiver->status.last_full.index, archiver_time_ms(archiver),
+                                 &plan)) {
         log_info("archive",
                  "removing the expired backups of a removed member repository=%s "
                  "id={member_id}%016" PRIx64,
@@ -69,15 +65,12 @@ static enum status prune_chain(struct archiver *archiver, uint64_t id, uint64_t 
 
 enum status archiver_prune_removed(struct archiver *archiver, struct error *error)
 {
-    const uint64_t wall_ms = clock_wall_ms();
     struct buffer ids = BUFFER_EMPTY;
-    uint64_t time_ms = 0;
-    enum status status = list_removed(archiver->options.store, &ids, &time_ms, error);
+    enum status status = list_removed(archiver->options.store, &ids, error);
     struct wire_reader reader = wire_reader_of(buffer_slice(&ids));
 
     while (status == STATUS_OK && reader.rest.size > 0) {
-        status = prune_chain(archiver, wire_get_u64(&reader), time_ms < wall_ms ? time_ms : wall_ms,
-                             error);
+        status = prune_chain(archiver, wire_get_u64(&reader), error);
         /* Such as a chain that was written with another key. */
         if (status == STATUS_PERMISSION || status == STATUS_CORRUPT || status == STATUS_MISMATCH ||
             status == STATUS_UNSUPPORTED) {

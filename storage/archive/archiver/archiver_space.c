@@ -102,7 +102,7 @@ static uint64_t removable_bytes(const struct archiver *archiver)
         return 0;
     }
     policy.max_bytes = 1;
-    retention_plan(&archiver->catalog, &policy, clock_wall_ms(), &plan);
+    retention_plan(&archiver->catalog, &policy, archiver_time_ms(archiver), &plan);
     bytes = plan.bytes + archiver->catalog.orphan_bytes;
     retention_plan_close(&plan);
     return bytes;
@@ -157,7 +157,7 @@ static void forecast_space(const struct archiver *archiver, struct archiver_fore
     struct forecast_plan plan = {.full_bytes = archiver->sizes.full_bytes,
                                  .full_ms = options->schedule.full_ms,
                                  .wanted_ms = options->retention.deltas_ms,
-                                 .now_ms = clock_wall_ms()};
+                                 .now_ms = archiver_time_ms(archiver)};
 
     forecast->node_missing_bytes =
         minus(minus(with_margin(peak_bytes(archiver)), spare), removable_bytes(archiver));

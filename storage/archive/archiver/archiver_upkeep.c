@@ -29,9 +29,8 @@ uint64_t archiver_draw_point_ms(struct archiver *archiver)
 bool archiver_verify_is_due(struct archiver *archiver)
 {
     uint64_t interval_ms = archiver->options.schedule.verify_ms;
-    uint64_t wall_ms = clock_wall_ms();
     uint64_t last_ms = archiver->status.verified_ms;
-    uint64_t age_ms = wall_ms > last_ms ? wall_ms - last_ms : 0;
+    uint64_t age_ms = archiver_age_ms(archiver, last_ms);
 
     if (clock_ms() < archiver->verify_due_ms) {
         return false;

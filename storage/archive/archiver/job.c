@@ -232,7 +232,8 @@ static enum status test_restore(struct job *job, struct error *error)
         return status;
     }
     memcpy(result->full_directory, facts.full_directory, sizeof result->full_directory);
-    result->verification = (struct names_verification){.when_ms = clock_wall_ms(),
+    result->verification = (struct names_verification){.when_ms = job->options.full.now_ms +
+                                                                  clock_ms() - job->begun_ms,
                                                        .revision = facts.revision,
                                                        .took_ms = clock_ms() - job->begun_ms};
     status = marks_verified(job->repository, facts.full_directory, &result->verification,

@@ -12,7 +12,7 @@ struct catalog_full {
     uint64_t index;
     uint64_t revision;
     uint64_t time_ms;       /* The cluster's. */
-    uint64_t created_ms;    /* The archiver's wall clock. */
+    uint64_t created_ms;    /* In cluster time, as manifest.created_ms. */
     uint64_t bytes;         /* In the repository. */
     uint64_t content_bytes; /* Of records. */
     uint64_t records;
@@ -34,7 +34,7 @@ struct catalog_delta {
 struct catalog_merged {
     uint64_t first_index;
     uint64_t last_index;
-    uint64_t created_ms; /* The archiver's wall clock. */
+    uint64_t created_ms; /* In cluster time, as manifest.created_ms. */
     uint64_t bytes;      /* In the repository. */
     uint64_t merged_ms;  /* As above: of another one that has all of it. */
 };

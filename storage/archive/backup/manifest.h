@@ -28,7 +28,7 @@ struct manifest {
     uint64_t records;
     uint64_t content_bytes; /* Of the records. */
     uint8_t digest[IMAGE_DIGEST_BYTES];
-    uint64_t created_ms;             /* By the wall clock of who wrote it. */
+    uint64_t created_ms;             /* In cluster time; up to release 0.5.0, by a wall clock. */
     char node[LIMIT_NAME_BYTES + 1]; /* Who wrote it. */
     char key[LIMIT_NAME_BYTES + 1];  /* The master key; "": not encrypted. */
     char program[LIMIT_NAME_BYTES + 1];

@@ -6,7 +6,7 @@
 
 static uint64_t age_ms(const struct catalog_full *full, uint64_t now_ms)
 {
-    return now_ms > full->created_ms ? now_ms - full->created_ms : 0;
+    return now_ms > full->time_ms ? now_ms - full->time_ms : 0;
 }
 
 /* The newest whole full that is older than @ms; n_fulls: none. */
@@ -200,7 +200,7 @@ static bool has_expired(const struct catalog *catalog, const struct retention_po
 
     for (size_t i = 0; i < catalog->n_fulls; i++) {
         newest_ms =
-            catalog->fulls[i].created_ms > newest_ms ? catalog->fulls[i].created_ms : newest_ms;
+            catalog->fulls[i].time_ms > newest_ms ? catalog->fulls[i].time_ms : newest_ms;
     }
     return catalog->n_damaged == 0 && catalog->end_damage[0] == '\0' && now_ms >= newest_ms &&
            now_ms - newest_ms >= kept_ms;

@@ -49,7 +49,7 @@ struct retention_plan {
 /* Every point of @days days. */
 struct retention_policy retention_of_days(unsigned days);
 
-/* @now_ms: the wall clock. The caller ends with retention_plan_close(). */
+/* @now_ms: cluster time. The caller ends with retention_plan_close(). */
 void retention_plan(const struct catalog *catalog, const struct retention_policy *policy,
                     uint64_t now_ms, struct retention_plan *plan);
 /* For a chain that nobody continues: plan to remove all of it, except pinned fulls. False, and

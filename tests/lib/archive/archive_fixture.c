@@ -2,6 +2,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -12,6 +13,7 @@
 
 #include <cmocka.h>
 
+#include "base/os/clock.h"
 #include "storage/archive/backup/repository_open.h"
 #include "tests/lib/archive/archive_chain.h"
 #include "tests/lib/base/patience.h"
@@ -27,6 +29,13 @@ static bool identify(void *data, char cluster_id[NAMES_CLUSTER_BYTES + 1], uint6
     memcpy(cluster_id, f->cluster_id, NAMES_CLUSTER_BYTES + 1);
     *node_id = NODE_ID;
     return true;
+}
+
+uint64_t archive_fixture_time_ms(void *data)
+{
+    struct archive_fixture *f = data;
+
+    return atomic_load(&f->entry_ms) + clock_ms() - f->began_ms;
 }
 
 static bool is_chosen(void *data, const char *url)
@@ -55,6 +64,8 @@ int archive_fixture_setup(void **state)
     (void)snprintf(f->url, sizeof f->url, "file://%s/archive", f->directory);
     f->state = state_new();
     f->is_chosen = true;
+    f->began_ms = clock_ms();
+    atomic_store(&f->entry_ms, STATE_START_MS);
     strcpy(f->cluster_id, ARCHIVE_FIXTURE_CLUSTER);
     archive_fixture_open_journal(f);
     f->options = (struct archiver_options){
@@ -69,6 +80,7 @@ int archive_fixture_setup(void **state)
         .data = f,
         .identify = identify,
         .is_chosen = is_chosen,
+        .time_ms = archive_fixture_time_ms,
     };
     assert_int_equal(
         repository_open(&(struct repository_options){.url = f->url}, &f->repository, &f->error),
@@ -125,6 +137,7 @@ void archive_fixture_write(struct archive_fixture *f, unsigned i)
     value[1 + i * 31 % (sizeof value - 2)] = '\0';
     operation = item_put(key, value);
     f->state->now_ms += ARCHIVE_FIXTURE_ENTRY_MS;
+    atomic_store(&f->entry_ms, f->state->now_ms);
     (void)state_operate(f->state, &operation);
     note(f, f->state->index, buffer_slice(&f->state->entry));
 }

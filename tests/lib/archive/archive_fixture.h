@@ -31,6 +31,8 @@ struct archive_fixture {
     struct journal *journal;
     struct archiver *archiver;
     struct archiver *other;          /* A second one of the same chain, if a test needs it. */
+    uint64_t began_ms; /* Cluster time is the time since then, after that of the last entry. */
+    _Atomic uint64_t entry_ms;
     struct archiver_options options; /* For the next one that is opened. */
     struct repository *repository;   /* At url. */
     bool is_chosen;
@@ -123,5 +125,8 @@ void archive_fixture_forget_objects(struct archive_fixture_object *objects, size
 
 /* Change a bit of an object's file. */
 void archive_fixture_flip(struct archive_fixture *f, const char *name, uint64_t offset);
+
+/* Cluster time, for the fixture @data. */
+uint64_t archive_fixture_time_ms(void *data);
 
 #endif

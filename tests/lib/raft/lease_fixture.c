@@ -95,7 +95,8 @@ void lease_pass(struct lease_fixture *f, uint64_t ms)
 
     while (f->state->now_ms < end_ms) {
         state_commit(f->state);
-        timekeeper_look(f->keeper, f->state->now_ms, f->state->now_ms);
+        timekeeper_set_time(f->keeper, f->state->now_ms, f->state->now_ms);
+        timekeeper_look(f->keeper, f->state->now_ms);
         for (unsigned i = 0; i < LOOK_MS / TURN_MS && f->state->now_ms < end_ms; i++) {
             turn(f);
             f->state->now_ms += TURN_MS;

@@ -14,11 +14,11 @@ import {
 
 import * as is from '../arguments.js'
 import type { Client } from '../client.js'
-import { InvalidArgument } from '../errors.js'
+import { HoldfastError, InvalidArgument } from '../errors.js'
 import type { RunningTask } from '../run.js'
 import type { Attempt } from './attempt.js'
 import { attemptOf, hasThread, placeOf, threadOf, type Place } from './config.js'
-import { ThreadKeys, threadPrefixesOf, type ThreadRecord } from './layout.js'
+import { CLOCKS, ThreadKeys, threadPrefixesOf, type ThreadRecord } from './layout.js'
 import { Limiter } from './limiter.js'
 import { prepare } from './prepare.js'
 import { Reader, type CheckpointRow } from './reader.js'
@@ -172,7 +172,7 @@ export class HoldfastSaver extends BaseCheckpointSaver {
   async deleteIdle(idle_ms: number, options: { signal?: AbortSignal } = {}): Promise<number> {
     is.limit_ms(idle_ms, 'idle_ms')
     is.object({ signal: is.signal })(options, 'options')
-    const limit = Date.now() - idle_ms
+    const limit = (await this.#clusterTime()) - idle_ms
     let deleted = 0
     for await (const { thread_id, updated_at } of this.threads()) {
       options.signal?.throwIfAborted()
@@ -185,6 +185,22 @@ export class HoldfastSaver extends BaseCheckpointSaver {
       deleted++
     }
     return deleted
+  }
+
+  /** A time that the cluster has reached. This machine's clock may be wrong. */
+  async #clusterTime(): Promise<number> {
+    const key = CLOCKS + this.#hf.newId()
+    try {
+      await this.#hf.items.put(key, 0, { ttl_ms: 600_000 })
+      const [rows] = await readRanges(this.#hf, [only(key)])
+      await this.#hf.items.delete(key)
+      if (rows?.[0]) return Date.parse(rows[0].updated_at)
+    } catch (error) {
+      if (!(error instanceof HoldfastError && ['quota-exceeded', 'storage-full'].includes(error.type ?? ''))) throw error
+    }
+    let newest = 0 // Deleting must still work when there is no room.
+    for await (const { updated_at } of this.threads()) newest = Math.max(newest, Date.parse(updated_at))
+    return newest
   }
 
   async #load({ keys, ns, id }: Place, attempt: Attempt | undefined): Promise<CheckpointTuple | undefined> {

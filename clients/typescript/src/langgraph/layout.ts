@@ -4,6 +4,7 @@ import { safeId } from '../ids.js'
 import { sha256 } from '../sha256.js'
 
 export const THREADS = 'lg-js/threads/'
+export const CLOCKS = 'lg-js/clocks/'
 
 // Three names and a thread's id must fit into a key of 384 bytes.
 const LONGEST_NAME = 66

@@ -164,6 +164,7 @@ static const struct requirement {
     {"/v1/cluster/members", "POST", RIGHT_FREE, WHOLE}, /* The handler checks the caller. */
     {"/v1/cluster/members/{name}", "PATCH DELETE", RIGHT_ADMIN, WHOLE},
     {"/v1/cluster/rates", "GET", RIGHT_MONITOR, WHOLE},
+    {"/v1/cluster/time", "POST", RIGHT_ADMIN, WHOLE},
     {"/v1/cluster/transfer", "POST", RIGHT_ADMIN, WHOLE},
     {"/v1/issuers", "GET", RIGHT_ADMIN, WHOLE},
     {"/v1/issuers/{name}", "GET PUT PATCH DELETE", RIGHT_ADMIN, WHOLE},

@@ -211,12 +211,12 @@ static void it_is_good_by_the_time_of_the_cluster(void **state)
 
     put(f, "users", "shop", "sub", "own:shop", f->issuer.keys);
     token = sign(f, "\"shop\"", "ann");
-    user_tokens_set_time(f->tokens, EXP_S * 1000 + JWT_GRACE_MS - 1);
+    user_tokens_set_time(f->tokens, 0, EXP_S * 1000 + JWT_GRACE_MS - 1);
     expect_user(f, token, "users", "ann", "own:shop");
-    user_tokens_set_time(f->tokens, EXP_S * 1000 + JWT_GRACE_MS); /* Nobody wrote. */
+    user_tokens_set_time(f->tokens, 0, EXP_S * 1000 + JWT_GRACE_MS); /* Nobody wrote. */
     expect_refused(f, token, "expired");
 
-    user_tokens_set_time(f->tokens, 0);
+    user_tokens_set_time(f->tokens, 0, 0);
     expect_user(f, token, "users", "ann", "own:shop");
     f->state->now_ms = EXP_S * 1000 + JWT_GRACE_MS;
     set_rights(f, "users", "read:shop");
@@ -232,7 +232,7 @@ static void the_time_of_the_leader_counts_more_than_that_of_the_node(void **stat
 
     put(f, "users", "shop", "sub", "own:shop", f->issuer.keys);
     token = sign(f, "\"shop\"", "ann");
-    user_tokens_set_time(f->tokens, EXP_S * 1000 + 3600000);
+    user_tokens_set_time(f->tokens, 0, EXP_S * 1000 + 3600000);
     expect_refused(f, token, "expired");
     view = state_view(f->state);
     view->now_ms = STATE_START_MS + 1000;

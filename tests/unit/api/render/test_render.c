@@ -89,7 +89,7 @@ static void a_row_that_is_damaged_is_not_rendered(void **state)
 
     for (enum row_kind kind = ROW_SESSION; kind < ROW_KINDS; kind++) {
         result.row_kind = kind;
-        assert_false(render_row(&text, &result, FEATURE_LEVEL));
+        assert_false(render_row(&text, &result, FEATURE_LEVEL, 0));
     }
     buffer_close(&text);
 }

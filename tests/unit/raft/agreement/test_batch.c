@@ -534,7 +534,7 @@ static void a_crowd_that_is_back_does_not_wait_for_the_clock(void **state)
     assert_int_equal(awaited_after(*state, 103, 100), 75);
 }
 
-static void an_empty_entry_comes_now_and_then_for_a_day_after_the_last_command(void **state)
+static void an_empty_entry_comes_now_and_then_without_commands(void **state)
 {
     const uint64_t day_ms = 24ull * 3600 * 1000;
     struct fixture *f = *state;
@@ -555,7 +555,7 @@ static void an_empty_entry_comes_now_and_then_for_a_day_after_the_last_command(v
             n++;
         }
     }
-    assert_int_equal(n, day_ms / LIMIT_LOG_IDLE_MS - 1);
+    assert_int_equal(n, 2 * day_ms / LIMIT_LOG_IDLE_MS - 1);
 }
 
 static void another_term_starts_with_nothing(void **state)
@@ -603,7 +603,7 @@ int main(void)
         TEST(a_delay_counts_from_the_oldest_bundle_and_spares_a_new_leader),
         TEST(behind_a_large_entry_more_gather),
         TEST(a_crowd_that_is_back_does_not_wait_for_the_clock),
-        TEST(an_empty_entry_comes_now_and_then_for_a_day_after_the_last_command),
+        TEST(an_empty_entry_comes_now_and_then_without_commands),
         TEST(another_term_starts_with_nothing),
     };
 

@@ -9,89 +9,122 @@
 #include "raft/protocols/cluster_time.h"
 
 #define HOUR_MS  (3600u * 1000)
-#define EPOCH_MS 1800000000000ull /* Some wall time. */
+#define WEEK_MS  CLUSTER_TIME_MOST_STEP_MS
+#define EPOCH_MS INT64_C(1800000000000) /* Some wall time. */
 
-/* The clocks of three voters, as of @now_ms. */
-static void hear(struct cluster_time *time, uint64_t now_ms, uint64_t a, uint64_t b, uint64_t c)
+/* At the monotonic time 0, two of three voters' clocks are so far ahead of EPOCH_MS. */
+static void hear_two(struct cluster_time *time, int64_t a, int64_t b)
 {
-    uint64_t walls[3] = {a, b, c};
+    uint64_t walls[] = {(uint64_t)(EPOCH_MS + a), (uint64_t)(EPOCH_MS + b)};
 
-    cluster_time_hear_walls(time, walls, 3, now_ms);
+    cluster_time_hear_walls(time, walls, 2, 3, 0);
 }
 
-static void a_cluster_that_was_stopped_takes_the_wall_time(void **state)
+static struct cluster_time with_gap(int64_t gap_ms, bool is_running)
 {
     struct cluster_time time;
 
-    (void)state;
-    cluster_time_init(&time, EPOCH_MS, 1000);
-    hear(&time, 1000, EPOCH_MS + HOUR_MS, EPOCH_MS + HOUR_MS, EPOCH_MS + 5 * HOUR_MS);
-    assert_true(cluster_time_now(&time, 1000) == EPOCH_MS + HOUR_MS);
+    cluster_time_init(&time, EPOCH_MS - 50, 0);
+    cluster_time_executed(&time, EPOCH_MS, is_running, 0);
+    hear_two(&time, gap_ms, gap_ms);
+    return time;
 }
 
-static void entries_replayed_after_a_stop_do_not_hold_time_back(void **state)
+static int64_t majority_of(struct cluster_time *time)
 {
-    struct cluster_time time;
-
-    (void)state;
-    cluster_time_init(&time, EPOCH_MS, 0);
-    cluster_time_executed(&time, EPOCH_MS + 10, false, 5);
-    hear(&time, 5, EPOCH_MS + HOUR_MS, EPOCH_MS + HOUR_MS, EPOCH_MS + HOUR_MS);
-    assert_true(cluster_time_now(&time, 5) == EPOCH_MS + HOUR_MS);
+    return (int64_t)cluster_time_majority(time, 0) - EPOCH_MS;
 }
 
-static void a_wall_clock_behind_the_state_does_not_turn_time_back(void **state)
+static void the_gap_decides(void **state)
 {
-    struct cluster_time time;
+    static const struct {
+        int64_t gap_ms;
+        bool is_running;
+        uint64_t step_ms;
+        uint64_t later_ms; /* How far it then goes in a second. */
+    } rows[] = {
+        {WEEK_MS + 1, true, 0, 1000},   {WEEK_MS + 1, false, 0, 1000},
+        {WEEK_MS, true, WEEK_MS, 1000}, {WEEK_MS, false, WEEK_MS, 1000},
+        {10001, true, 10001, 1000},     {10000, true, 0, 1100},
+        {10000, false, 10000, 1000},    {30, true, 0, 1030},
+        {-5000, false, 0, 900},         {-WEEK_MS, true, 0, 900},
+        {-WEEK_MS - 1, true, 0, 1000},
+    };
 
     (void)state;
-    cluster_time_init(&time, EPOCH_MS, 0);
-    hear(&time, 0, EPOCH_MS - HOUR_MS, EPOCH_MS - HOUR_MS, EPOCH_MS - HOUR_MS);
-    assert_true(cluster_time_now(&time, 10) == EPOCH_MS);
-}
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct cluster_time time = with_gap(rows[i].gap_ms, rows[i].is_running);
 
-static void a_running_cluster_does_not_follow_a_jump(void **state)
-{
-    struct cluster_time time;
-    uint64_t now_ms;
-
-    (void)state;
-    cluster_time_init(&time, 0, 0);
-    cluster_time_executed(&time, EPOCH_MS, true, 0);
-    hear(&time, 0, EPOCH_MS + HOUR_MS, EPOCH_MS + HOUR_MS, EPOCH_MS + HOUR_MS);
-    now_ms = cluster_time_now(&time, 10000);
-    assert_true(now_ms == EPOCH_MS + 10000 + 1000); /* A tenth faster, no more. */
-
-    hear(&time, 10000, EPOCH_MS - HOUR_MS, EPOCH_MS - HOUR_MS, EPOCH_MS - HOUR_MS);
-    assert_true(cluster_time_now(&time, 20000) == now_ms + 10000 - 1000);
-}
-
-static void one_wrong_clock_of_three_changes_nothing(void **state)
-{
-    struct cluster_time time;
-
-    (void)state;
-    cluster_time_init(&time, 0, 0);
-    cluster_time_executed(&time, EPOCH_MS, true, 0);
-    hear(&time, 0, EPOCH_MS, EPOCH_MS, EPOCH_MS + HOUR_MS);
-    assert_true(cluster_time_now(&time, 5000) == EPOCH_MS + 5000);
-    hear(&time, 5000, EPOCH_MS + 5000, EPOCH_MS + 5000, 0);
-    assert_true(cluster_time_now(&time, 9000) == EPOCH_MS + 9000);
-}
-
-static void it_arrives_at_the_wall_time_and_stays_there(void **state)
-{
-    struct cluster_time time;
-
-    (void)state;
-    cluster_time_init(&time, 0, 0);
-    cluster_time_executed(&time, EPOCH_MS, true, 0);
-    hear(&time, 0, EPOCH_MS + 500, EPOCH_MS + 500, EPOCH_MS + 500);
-    for (uint64_t now_ms = 1; now_ms <= 20000; now_ms += 7) {
-        (void)cluster_time_now(&time, now_ms); /* In small steps, which must not lose the slew. */
+        assert_int_equal(cluster_time_step(&time, 0, 0), rows[i].step_ms);
+        assert_int_equal(cluster_time_offset(&time, 0), (int64_t)rows[i].step_ms - rows[i].gap_ms);
+        for (uint64_t now_ms = 0; now_ms < 1000; now_ms += 7) {
+            (void)cluster_time_now(&time, now_ms); /* Small steps must not lose the slew. */
+        }
+        assert_int_equal(cluster_time_now(&time, 1000),
+                         EPOCH_MS + rows[i].step_ms + rows[i].later_ms);
     }
-    assert_true(cluster_time_now(&time, 20000) == EPOCH_MS + 20500);
-    assert_true(cluster_time_now(&time, 30000) == EPOCH_MS + 30500);
+}
+
+static void consent_allows_a_step_up_to_its_time(void **state)
+{
+    struct cluster_time time = with_gap(2 * WEEK_MS, false);
+
+    (void)state;
+    assert_int_equal(cluster_time_step(&time, EPOCH_MS + 2 * WEEK_MS - 1, 0), 0);
+    assert_int_equal(cluster_time_step(&time, EPOCH_MS + 2 * WEEK_MS, 0), 2 * WEEK_MS);
+}
+
+static void only_a_step_starts_it_from_the_clocks(void **state)
+{
+    struct cluster_time time = with_gap(HOUR_MS, false);
+
+    (void)state;
+    assert_int_equal(cluster_time_now(&time, 0), EPOCH_MS);
+    assert_int_equal(cluster_time_offset(&time, 0), 0);
+    hear_two(&time, 500, HOUR_MS); /* What they showed before has left no trace. */
+    assert_int_equal(cluster_time_step(&time, 0, 0), 500);
+}
+
+static void the_majority_clock_moves_only_as_far_as_needed(void **state)
+{
+    struct cluster_time time = with_gap(100, true);
+    uint64_t walls[] = {EPOCH_MS + HOUR_MS, 0, EPOCH_MS + 700};
+
+    (void)state;
+    hear_two(&time, -(int64_t)HOUR_MS, 300);
+    assert_int_equal(majority_of(&time), 100);
+    hear_two(&time, HOUR_MS, 300);
+    assert_int_equal(majority_of(&time), 300);
+    hear_two(&time, -(int64_t)HOUR_MS, -200);
+    assert_int_equal(majority_of(&time), -200);
+    cluster_time_hear_walls(&time, walls, 3, 3, 0);
+    assert_int_equal(majority_of(&time), 700);
+}
+
+/* Its own state may be days old. */
+static void the_majority_clock_starts_at_the_time_of_the_running_cluster(void **state)
+{
+    struct cluster_time time = with_gap(0, false);
+
+    (void)state;
+    hear_two(&time, -EPOCH_MS, WEEK_MS);
+    cluster_time_executed(&time, EPOCH_MS + WEEK_MS - 5, true, 0);
+    assert_int_equal(majority_of(&time), WEEK_MS - 5);
+}
+
+static void clocks_before_2020_are_not_followed(void **state)
+{
+    const int64_t set_ms = CLUSTER_TIME_UNSET_MS - EPOCH_MS;
+    struct cluster_time time = with_gap(set_ms - 1, true);
+
+    (void)state;
+    assert_int_equal(majority_of(&time), 0);
+    cluster_time_init(&time, 0, 0);
+    hear_two(&time, set_ms - 1, 0);
+    assert_int_equal(cluster_time_step(&time, UINT64_MAX, 0), 0);
+    assert_false(cluster_time_is_running(&time));
+    hear_two(&time, set_ms, 0);
+    assert_int_equal(cluster_time_step(&time, 0, 0), CLUSTER_TIME_UNSET_MS);
 }
 
 static void it_never_goes_back_whatever_is_heard(void **state)
@@ -103,15 +136,18 @@ static void it_never_goes_back_whatever_is_heard(void **state)
     (void)state;
     cluster_time_init(&time, EPOCH_MS, 0);
     for (uint64_t now_ms = 0; now_ms < 100000; now_ms += random % 13) {
+        uint64_t walls[] = {random % (2 * EPOCH_MS), EPOCH_MS + random % HOUR_MS, EPOCH_MS};
         uint64_t stamp;
 
         random ^= random << 13;
         random ^= random >> 7;
         random ^= random << 17;
         if (random % 3 == 0) {
-            hear(&time, now_ms, random % (2 * EPOCH_MS), EPOCH_MS + random % HOUR_MS, EPOCH_MS);
+            cluster_time_hear_walls(&time, walls, 2 + random % 2, 3, now_ms);
         } else if (random % 5 == 0) {
             cluster_time_executed(&time, EPOCH_MS + random % HOUR_MS, true, now_ms);
+        } else if (random % 7 == 0) {
+            (void)cluster_time_step(&time, 0, now_ms);
         }
         stamp = cluster_time_now(&time, now_ms);
         assert_true(stamp >= last);
@@ -119,61 +155,22 @@ static void it_never_goes_back_whatever_is_heard(void **state)
     }
 }
 
-static void a_new_leader_goes_on_from_the_last_stamp(void **state)
+static void a_time_on_the_clocks_gets_the_lead_that_will_remain(void **state)
 {
-    struct cluster_time time;
+    static const int64_t rows[][3] = {
+        /* The wait, the lead, and what is added. */
+        {50000, 10000, 0},        {50000, 10001, 5001},      {0, 60000, 0},
+        {600000, 60000, 0},       {600010, 60000, 0},        {50000, -60000, 0},
+        {50, WEEK_MS, WEEK_MS - 5}, {50, WEEK_MS + 1, WEEK_MS + 1},
+    };
 
     (void)state;
-    cluster_time_init(&time, EPOCH_MS, 0);
-    cluster_time_executed(&time, EPOCH_MS + 40000, true, 100);
-    hear(&time, 150, EPOCH_MS + HOUR_MS, EPOCH_MS + HOUR_MS, EPOCH_MS + HOUR_MS);
-    assert_true(cluster_time_now(&time, 150) == EPOCH_MS + 40050);
-}
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        const int64_t wall_ms = EPOCH_MS + rows[i][0];
 
-/* It saw two wrong clocks of three for a moment: that of one node, and what was last heard of
- * another that has been set right since. */
-static void clocks_that_nothing_was_stamped_by_leave_no_trace(void **state)
-{
-    struct cluster_time time;
-
-    (void)state;
-    cluster_time_init(&time, EPOCH_MS, 0);
-    hear(&time, 10, EPOCH_MS + HOUR_MS, EPOCH_MS + HOUR_MS, EPOCH_MS + 10);
-    hear(&time, 20, EPOCH_MS + HOUR_MS, EPOCH_MS + HOUR_MS, EPOCH_MS + 20);
-    hear(&time, 30, EPOCH_MS + HOUR_MS, EPOCH_MS + 30, EPOCH_MS + 30);
-    cluster_time_executed(&time, EPOCH_MS + 50, true, 50);
-    assert_true(cluster_time_now(&time, 50) == EPOCH_MS + 50);
-}
-
-static void what_was_stamped_before_the_clocks_were_heard_again_stays_the_floor(void **state)
-{
-    struct cluster_time time;
-
-    (void)state;
-    cluster_time_init(&time, EPOCH_MS, 0);
-    hear(&time, 10, EPOCH_MS + 500, EPOCH_MS + 500, EPOCH_MS + 500);
-    assert_true(cluster_time_now(&time, 10) == EPOCH_MS + 500);
-    hear(&time, 20, EPOCH_MS + 400, EPOCH_MS + 400, EPOCH_MS + 400);
-    assert_true(cluster_time_now(&time, 20) == EPOCH_MS + 500);
-    cluster_time_executed(&time, EPOCH_MS + 300, true, 30);
-    assert_true(cluster_time_now(&time, 30) == EPOCH_MS + 500);
-}
-
-static void of_two_clocks_the_earlier_counts_and_time_goes_on(void **state)
-{
-    struct cluster_time time;
-    uint64_t walls[2] = {EPOCH_MS + HOUR_MS, EPOCH_MS + 700};
-
-    (void)state;
-    cluster_time_init(&time, EPOCH_MS, 0);
-    cluster_time_hear_walls(&time, walls, 2, 0);
-    assert_true(cluster_time_now(&time, 0) == EPOCH_MS + 700);
-    cluster_time_executed(&time, EPOCH_MS + 700, true, 0);
-
-    walls[0] = EPOCH_MS + 700;
-    walls[1] = EPOCH_MS - HOUR_MS;
-    cluster_time_hear_walls(&time, walls, 2, 0);
-    assert_true(cluster_time_now(&time, 10000) == EPOCH_MS + 9700); /* A tenth slower, no more. */
+        assert_int_equal(cluster_time_translate((uint64_t)wall_ms, EPOCH_MS, rows[i][1]),
+                         wall_ms + rows[i][2]);
+    }
 }
 
 static void a_clock_that_jumped_ahead_counts_as_before_for_a_while(void **state)
@@ -237,42 +234,20 @@ static void readings_from_both_sides_of_a_change_are_not_compared(void **state)
     assert_ptr_equal(clocks[0], &own);
 }
 
-static void its_offset_from_the_clocks_is_known(void **state)
-{
-    struct cluster_time time;
-
-    (void)state;
-    cluster_time_init(&time, EPOCH_MS, 0);
-    assert_int_equal(cluster_time_offset(&time, 10), 0); /* No clock was heard. */
-    hear(&time, 10, EPOCH_MS + HOUR_MS, EPOCH_MS + HOUR_MS, EPOCH_MS + HOUR_MS);
-    assert_int_equal(cluster_time_offset(&time, 10), 0); /* It will start from them. */
-    hear(&time, 20, EPOCH_MS - HOUR_MS, EPOCH_MS - HOUR_MS, EPOCH_MS - HOUR_MS);
-    assert_int_equal(cluster_time_offset(&time, 20), HOUR_MS); /* It cannot go back to them. */
-
-    cluster_time_executed(&time, EPOCH_MS, true, 20);
-    hear(&time, 20, EPOCH_MS + HOUR_MS, EPOCH_MS + HOUR_MS, EPOCH_MS + HOUR_MS);
-    assert_true(cluster_time_offset(&time, 20) == -(int64_t)HOUR_MS);
-    assert_true(cluster_time_offset(&time, 10020) == -(int64_t)HOUR_MS + 1000);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_cluster_that_was_stopped_takes_the_wall_time),
-        cmocka_unit_test(entries_replayed_after_a_stop_do_not_hold_time_back),
-        cmocka_unit_test(a_wall_clock_behind_the_state_does_not_turn_time_back),
-        cmocka_unit_test(a_running_cluster_does_not_follow_a_jump),
-        cmocka_unit_test(one_wrong_clock_of_three_changes_nothing),
-        cmocka_unit_test(it_arrives_at_the_wall_time_and_stays_there),
+        cmocka_unit_test(the_gap_decides),
+        cmocka_unit_test(consent_allows_a_step_up_to_its_time),
+        cmocka_unit_test(only_a_step_starts_it_from_the_clocks),
+        cmocka_unit_test(the_majority_clock_moves_only_as_far_as_needed),
+        cmocka_unit_test(the_majority_clock_starts_at_the_time_of_the_running_cluster),
+        cmocka_unit_test(clocks_before_2020_are_not_followed),
         cmocka_unit_test(it_never_goes_back_whatever_is_heard),
-        cmocka_unit_test(a_new_leader_goes_on_from_the_last_stamp),
-        cmocka_unit_test(clocks_that_nothing_was_stamped_by_leave_no_trace),
-        cmocka_unit_test(what_was_stamped_before_the_clocks_were_heard_again_stays_the_floor),
+        cmocka_unit_test(a_time_on_the_clocks_gets_the_lead_that_will_remain),
         cmocka_unit_test(a_clock_that_jumped_ahead_counts_as_before_for_a_while),
         cmocka_unit_test(a_clock_that_was_set_back_counts_at_once),
-        cmocka_unit_test(of_two_clocks_the_earlier_counts_and_time_goes_on),
         cmocka_unit_test(readings_from_both_sides_of_a_change_are_not_compared),
-        cmocka_unit_test(its_offset_from_the_clocks_is_known),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

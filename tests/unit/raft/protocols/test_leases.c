@@ -24,11 +24,11 @@ static void pass_to_end(struct lease_fixture *f)
     struct buffer none = BUFFER_EMPTY;
 
     state_commit(f->state);
-    timekeeper_look(f->keeper, f->state->now_ms, f->state->now_ms);
+    timekeeper_look(f->keeper, f->state->now_ms);
     while (f->state->now_ms < end_ms) {
         assert_false(timekeeper_take(f->keeper, f->state->now_ms, &none));
         f->state->now_ms += 50;
-        timekeeper_look(f->keeper, f->state->now_ms, f->state->now_ms);
+        timekeeper_look(f->keeper, f->state->now_ms);
     }
     buffer_close(&none);
 }

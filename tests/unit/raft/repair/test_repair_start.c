@@ -129,14 +129,9 @@ static void make(struct fixture *f, enum data_part part)
     mark(f, IDENTITY_DAMAGED, part);
 }
 
-static void start_at(struct fixture *f, uint64_t wall_ms)
-{
-    assert_int_equal(repair_prepare(&f->options, wall_ms, &f->repair, &f->error), STATUS_OK);
-}
-
 static void start(struct fixture *f)
 {
-    start_at(f, NOW_MS);
+    assert_int_equal(repair_prepare(&f->options, &f->repair, &f->error), STATUS_OK);
 }
 
 static void expect_moved(struct fixture *f, enum data_part part)
@@ -162,7 +157,7 @@ static void expect_unmoved(struct fixture *f)
 
 static void expect_refusal(struct fixture *f, const char *words)
 {
-    assert_false(repair_is_next(&f->options, NULL, NOW_MS, &f->error));
+    assert_false(repair_is_next(&f->options, NULL, &f->error));
     if (strstr(f->error.text, words) == NULL) {
         fail_msg("\"%s\" lacks \"%s\"", f->error.text, words);
     }
@@ -173,7 +168,7 @@ static void expect_refusal(struct fixture *f, const char *words)
 static void expect_repair(struct fixture *f, enum data_part part)
 {
     make(f, part);
-    assert_true(repair_is_next(&f->options, NULL, NOW_MS, &f->error));
+    assert_true(repair_is_next(&f->options, NULL, &f->error));
     start(f);
     expect_moved(f, part);
 }
@@ -236,7 +231,7 @@ static void a_second_damage_keeps_both_copies(void **state)
     expect_repair(f, DATA_PART_STATE);
     shell(f, "mkdir state && echo new >state/data.mdb");
     mark(f, IDENTITY_DAMAGED, DATA_PART_STATE);
-    assert_false(repair_is_next(&f->options, NULL, NOW_MS, &f->error));
+    assert_false(repair_is_next(&f->options, NULL, &f->error));
     assert_non_null(strstr(f->error.text, "set-aside/"));
     for (unsigned is_on = 0; is_on < 2; is_on++) {
         f->options.is_on = is_on;
@@ -245,20 +240,31 @@ static void a_second_damage_keeps_both_copies(void **state)
     }
 }
 
+static bool is_due(struct fixture *f, uint64_t time_ms)
+{
+    struct set_aside aside;
+
+    assert_int_equal(set_aside_read(f->options.directory, &aside, NULL), STATUS_OK);
+    return set_aside_is_due(&aside, time_ms);
+}
+
 static void only_what_was_replaced_expires(void **state)
 {
     struct fixture *f = *state;
+    struct set_aside aside;
 
     expect_repair(f, DATA_PART_STATE);
-    start_at(f, 2 * NOW_MS);
-    expect_moved(f, DATA_PART_STATE);
-    shell(f, "touch -d @1800000000 set-aside/replaced");
-    start_at(f, NOW_MS + SET_ASIDE_KEEP_MS - 1);
+    assert_false(is_due(f, 2 * NOW_MS));
+    assert_int_equal(set_aside_read(f->options.directory, &aside, NULL), STATUS_OK);
+    assert_int_equal(set_aside_note_replaced(f->options.directory, &aside, NOW_MS, NULL),
+                     STATUS_OK);
+    assert_false(is_due(f, NOW_MS + SET_ASIDE_KEEP_MS - 1));
+    assert_true(is_due(f, NOW_MS + SET_ASIDE_KEEP_MS));
+    shell(f, "touch -d @1 set-aside/replaced");
+    start(f); /* It does not know cluster time yet. */
     assert_true(f->repair.damage.is_set && !f->repair.is_unfinished);
-    mark(f, IDENTITY_DIVERGED, DATA_PART_NONE);
-    start_at(f, NOW_MS + SET_ASIDE_KEEP_MS);
-    shell(f, "grep old set-aside/state/data.mdb && rm diverged");
-    start_at(f, NOW_MS + SET_ASIDE_KEEP_MS);
+    assert_int_equal(set_aside_remove(f->options.directory, NULL), STATUS_OK);
+    start(f);
     shell(f, "! ls -d set-aside*");
     assert_false(f->repair.damage.is_set);
 }
@@ -270,7 +276,7 @@ static bool start_with_fault(struct fixture *f, unsigned nth)
     bool has_struck;
 
     fault_arm(nth, EIO);
-    status = repair_prepare(&f->options, NOW_MS, &f->repair, &f->error);
+    status = repair_prepare(&f->options, &f->repair, &f->error);
     has_struck = fault_disarm();
     assert_true(status == STATUS_OK || (has_struck && status == STATUS_IO));
     return has_struck;
@@ -345,8 +351,7 @@ static void a_repair_of_release_5_is_taken_back_until_it_has_an_identity(void **
     start(f);
     assert_true(f->repair.is_unfinished);
     shell(f, "grep old set-aside/state/data.mdb && touch -d @1800000000 set-aside/ready");
-    start_at(f, NOW_MS + SET_ASIDE_KEEP_MS);
-    shell(f, "! ls -d set-aside*");
+    assert_true(is_due(f, NOW_MS + SET_ASIDE_KEEP_MS));
 }
 
 static void data_goes_for_space_only_when_its_replacement_arrives(void **state)

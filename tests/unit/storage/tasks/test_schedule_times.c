@@ -22,6 +22,7 @@
 #define NODES     2u
 
 struct nodes {
+    uint64_t ahead_ms; /* Of the time by which schedules run. */
     struct state_fixture *states[NODES];
     struct timekeeper *keepers[NODES];
     unsigned leader;
@@ -107,7 +108,8 @@ static bool look(struct nodes *nodes, struct buffer *command)
 {
     struct timekeeper *keeper = nodes->keepers[nodes->leader];
 
-    timekeeper_look(keeper, nodes->now_ms, nodes->now_ms);
+    timekeeper_set_time(keeper, nodes->now_ms + nodes->ahead_ms, nodes->now_ms);
+    timekeeper_look(keeper, nodes->now_ms);
     return timekeeper_take(keeper, nodes->now_ms, command);
 }
 
@@ -216,6 +218,36 @@ static void workers_that_put_it_at_each_start_change_no_time(void **state)
     }
     expect_times(nodes, "2023-11-14T22:30:00Z 2023-11-14T23:00:00Z 2023-11-14T23:30:00Z "
                         "2023-11-15T00:00:00Z ");
+}
+
+static void after_a_time_in_the_future_it_is_planned_again(void **state)
+{
+    struct nodes *nodes = *state;
+
+    put(nodes, "*/30 * * * *", "UTC");
+    pass(nodes, 1000);
+    nodes->ahead_ms = 365 * DAY_MS;
+    pass(nodes, 1000);
+    nodes->ahead_ms = 0;
+    pass(nodes, 1000);
+    pass(nodes, 20 * MINUTE_MS);
+    expect_times(nodes, "2024-11-13T22:00:00Z 2023-11-14T22:30:00Z ");
+}
+
+static void a_new_leader_plans_it_again_but_not_for_its_last_time(void **state)
+{
+    struct nodes *nodes = *state;
+
+    put(nodes, "*/30 * * * *", "UTC");
+    pass(nodes, 1000);
+    nodes->ahead_ms = 20 * MINUTE_MS;
+    pass(nodes, 1000);
+    nodes->ahead_ms = 0;
+    lead(nodes, 1);
+    for (unsigned i = 0; i < 5; i++) {
+        pass(nodes, 10 * MINUTE_MS);
+    }
+    expect_times(nodes, "2023-11-14T22:30:00Z 2023-11-14T23:00:00Z ");
 }
 
 /* Its last command is lost, or executed; and that is so before its successor has looked, or after.
@@ -335,6 +367,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(workers_that_put_it_at_each_start_change_no_time),
+        TEST(after_a_time_in_the_future_it_is_planned_again),
+        TEST(a_new_leader_plans_it_again_but_not_for_its_last_time),
         TEST(a_leader_that_dies_at_its_time_leaves_one_task),
         TEST(after_two_weeks_off_the_last_time_is_made_up),
         TEST(each_day_has_one_task_though_nodes_know_other_clock_changes),

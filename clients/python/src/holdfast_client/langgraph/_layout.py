@@ -7,6 +7,7 @@ from typing import NotRequired, TypedDict
 from .. import safe_id
 
 THREADS = "lg-py/threads/"
+CLOCKS = "lg-py/clocks/"
 
 # Three names and a thread's id must fit into a key of 384 bytes.
 LONGEST_NAME = 66

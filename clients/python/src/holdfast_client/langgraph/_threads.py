@@ -1,13 +1,16 @@
 """Lists and deletes threads."""
 
 from dataclasses import dataclass
-from datetime import UTC, datetime
+from datetime import datetime
 from typing import Any
 
 from .. import _checks as check
+from .._errors import HoldfastError
+from .._ids import new_id
+from .._operation import Operation
 from ._cache import Cache
-from ._layout import THREADS, ThreadKeys, thread_prefixes_of
-from ._plans import Delete, Found, Listing, Plan
+from ._layout import CLOCKS, THREADS, ThreadKeys, thread_prefixes_of
+from ._plans import Commit, Delete, Found, Get, Listing, Plan
 from ._requests import Range, Row, only, read_range
 
 
@@ -39,9 +42,30 @@ def delete_thread(cache: Cache, keys: ThreadKeys) -> Plan[None]:
     cache.users.set(keys.entry, None)
 
 
+def _cluster_time() -> Plan[datetime | None]:
+    """A time that the cluster has reached. This machine's clock may be wrong."""
+    key = CLOCKS + new_id()
+    try:
+        yield Commit([Operation("PUT", f"items/{key}?ttl_ms=600000", "write", {}, b"0", True)])
+    except HoldfastError as error:
+        if error.type not in ("quota-exceeded", "storage-full"):
+            raise
+    else:
+        rows = yield Get([key])
+        yield Delete(key)
+        if key in rows:
+            written: datetime = rows[key].updated_at
+            return written
+    times, entries = [], Range(THREADS)  # Deleting must still work when there is no room.
+    while not entries.is_read:
+        times += [_thread_of(entry).updated_at for entry in (yield from entries.next_page())]
+    return max(times, default=None)
+
+
 def delete_idle(cache: Cache, idle_ms: float) -> Plan[int]:
     check.limit_ms(idle_ms, "idle_ms")
-    now = datetime.now(UTC)
+    if (now := (yield from _cluster_time())) is None:
+        return 0
     deleted = 0
     entries = Range(THREADS)
     while not entries.is_read:

@@ -199,7 +199,7 @@ static void the_backup_has_the_contents_and_the_age_of_the_test_restore(void **s
     begin_chain(f);
     index = f->state->index;
     number = ask_until_paused(f, &paused_read, "/seg-");
-    paused_ms = clock_wall_ms();
+    paused_ms = archive_fixture_time_ms(f);
     write_and_await(f);
     status = complete(f, number);
 

@@ -214,6 +214,7 @@ static void archive_and_stop(struct archive_fixture *f)
 static void restart_with_unarchived_steps(struct archive_fixture *f)
 {
     write_two(f, 0);
+    f->began_ms -= LONG_MS;
     journal_close(f->journal);
     archive_fixture_open_journal(f);
     f->options.journal = f->journal;
@@ -221,7 +222,7 @@ static void restart_with_unarchived_steps(struct archive_fixture *f)
     archive_fixture_open_archiver(f);
 }
 
-/* Nor has one that was off, with all others. The times of this test's steps are years ago. */
+/* Nor has one that was off, with all others. */
 static void who_was_off_does_not_take_that_for_no_time(void **state)
 {
     struct archive_fixture *f = *state;
@@ -237,16 +238,15 @@ static void who_was_off_does_not_take_that_for_no_time(void **state)
 static void the_lag_after_a_restart_is_the_age_of_the_first_waiting_step(void **state)
 {
     struct archive_fixture *f = *state;
-    uint64_t written_ms = clock_wall_ms() - LONG_MS;
+    const uint64_t written_ms = f->state->now_ms;
     struct archiver_status status;
 
     archive_and_stop(f);
-    f->state->now_ms = written_ms;
     restart_with_unarchived_steps(f);
 
     await_lag(f, LONG_MS);
     archiver_status(f->archiver, &status);
-    assert_true(status.lag_ms <= clock_wall_ms() - written_ms + LONG_MS);
+    assert_true(status.lag_ms <= archive_fixture_time_ms(f) - written_ms + LONG_MS);
     await_no_lag(f);
 }
 

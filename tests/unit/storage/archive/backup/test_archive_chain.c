@@ -244,6 +244,7 @@ static struct catalog a_catalog(unsigned days)
     for (unsigned i = 0; i < days; i++) {
         catalog.fulls[i] = (struct catalog_full){.index = 1000 * i,
                                                  .created_ms = NOW_MS - (days - 1 - i) * DAY_MS,
+                                                 .time_ms = NOW_MS - (days - 1 - i) * DAY_MS,
                                                  .bytes = 10,
                                                  .is_whole = true};
     }
