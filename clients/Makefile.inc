@@ -28,6 +28,7 @@ client_tests = \
 	clients/typescript/test/histories.test.js \
 	clients/typescript/test/hooks.test.js \
 	clients/typescript/test/lock.test.js \
+	clients/typescript/test/proxies.test.js \
 	clients/typescript/test/step-replay.test.js \
 	clients/typescript/test/step-vectors.test.js \
 	clients/typescript/test/steps.test.js \

@@ -434,6 +434,17 @@ static enum status set_switch(bool *place, const char *text, struct error *error
     return error_set(error, STATUS_INVALID, "\"%s\" is not true or false", text);
 }
 
+/* The other spellings of a switch become "on" or "off". Any other word is refused later. */
+static const char *as_on_or_off(const char *text)
+{
+    bool is_on;
+
+    if (set_switch(&is_on, text, NULL) != STATUS_OK) {
+        return text;
+    }
+    return is_on ? "on" : "off";
+}
+
 static enum status set_format(enum log_format *place, const char *text, struct error *error)
 {
     static const char *const names[] = {[LOG_FORMAT_AUTO] = "auto",
@@ -459,7 +470,8 @@ static enum status set_trimmed(const struct setting *setting, void *place, const
         replace_text(place, text);
         return STATUS_OK;
     case SETTING_WORD:
-        return set_word(place, text);
+        return set_word(place,
+                        strcmp(setting->placeholder, "on|off") == 0 ? as_on_or_off(text) : text);
     case SETTING_PATH:
         return set_path(place, text, error);
     case SETTING_NAME:

@@ -252,6 +252,7 @@ unit_tests += \
 	tests/unit/storage/archive/backup/test_archive_ahead \
 	tests/unit/storage/archive/backup/test_archive_chain \
 	tests/unit/storage/archive/backup/test_archive_damage \
+	tests/unit/storage/archive/backup/test_archive_listings \
 	tests/unit/storage/archive/backup/test_archive_merge \
 	tests/unit/storage/archive/backup/test_archive_merge_faults \
 	tests/unit/storage/archive/backup/test_large_fulls \
@@ -289,6 +290,7 @@ unit_tests += \
 	tests/unit/storage/kv/test_prefetch \
 	tests/unit/storage/kv/test_read_ahead \
 	tests/unit/storage/kv/test_record \
+	tests/unit/storage/kv/test_page_sizes \
 	tests/unit/storage/kv/test_scrub \
 	tests/unit/storage/kv/test_store \
 	tests/unit/storage/kv/test_throttle \
@@ -375,13 +377,15 @@ tests_unit_storage_kv_test_flush_faults_LDFLAGS = \
 	$(AM_LDFLAGS) -Wl,--wrap=mdb_env_create,--wrap=mdb_env_open,--wrap=mdb_txn_begin,--wrap=mdb_txn_renew \
 	-Wl,--wrap=mdb_txn_commit,--wrap=mdb_dbi_open,--wrap=mdb_get,--wrap=mdb_put \
 	-Wl,--wrap=mdb_cursor_open,--wrap=mdb_cursor_get,--wrap=mdb_cursor_put,--wrap=mdb_cursor_del
+tests_unit_storage_archive_backup_test_archive_listings_LDFLAGS = \
+	$(AM_LDFLAGS) -Wl,--wrap=repository_list,--wrap=repository_read
 tests_unit_storage_kv_test_front_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=memtable_next
 tests_unit_storage_machine_test_journal_LDFLAGS = $(FAULTS)
 tests_unit_storage_machine_test_journal_hold_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=files_space
 tests_unit_storage_kv_test_flush_pages_LDFLAGS = \
 	$(AM_LDFLAGS) -Wl,--wrap=madvise,--wrap=usage_memory_limit_bytes
 tests_unit_storage_machine_test_replay_LDFLAGS = \
-	$(AM_LDFLAGS) -Wl,--wrap=mdb_txn_commit,--wrap=usage_memory_limit_bytes
+	$(AM_LDFLAGS) -Wl,--wrap=mdb_txn_commit,--wrap=usage_memory_limit_bytes,--wrap=store_statistics
 tests_unit_storage_machine_test_totals_SOURCES = tests/unit/storage/machine/test_totals.c $(FAKE_NODE)
 tests_unit_storage_nouns_test_session_index_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=memtable_look
 tests_unit_storage_snapshot_test_image_import_LDFLAGS = \

@@ -239,6 +239,7 @@ faults_programs = \
 faults_scripts = \
 	tests/faults/test_encrypted_nodes \
 	tests/faults/test_full_disk \
+	tests/faults/test_small_disk \
 	tests/faults/platform/test_damage_matrix \
 	tests/faults/platform/test_idle_clients \
 	tests/faults/platform/test_large_state \
@@ -275,7 +276,8 @@ interop_scripts = \
 	tests/interop/test_pages.mjs \
 	tests/interop/test_schemathesis \
 	tests/interop/test_stream_libraries \
-	tests/interop/test_tls_clients
+	tests/interop/test_tls_clients \
+	tests/interop/test_traefik
 EXTRA_DIST += tests/interop/bulk_api.py tests/interop/generated_client.py tests/interop/generated_types.ts \
 	tests/interop/requirements-bugsink.txt \
 	tests/interop/requirements.txt tests/interop/schemathesis.toml tests/interop/schemathesis_hooks.py

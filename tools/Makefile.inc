@@ -83,6 +83,7 @@ libtools_a_SOURCES = \
 	tools/bench/bench_turns.c tools/bench/bench_turns.h \
 	tools/bench/bench_work.c tools/bench/bench_work.h \
 	tools/bench/histogram.c tools/bench/histogram.h \
+	tools/check/check_proxy.c tools/check/check_proxy.h \
 	tools/check/check_steps.c tools/check/check_steps.h \
 	tools/check/cli_check.c tools/check/cli_check.h \
 	tools/cli/cli_command.c tools/cli/cli_command.h \
@@ -96,6 +97,7 @@ libtools_a_SOURCES = \
 	tools/client/cli_download.c tools/client/cli_download.h \
 	tools/client/cli_problem.c tools/client/cli_problem.h \
 	tools/client/cli_progress.c tools/client/cli_progress.h \
+	tools/client/cli_reply.c tools/client/cli_reply.h \
 	tools/client/cli_retry.c tools/client/cli_retry.h \
 	tools/client/cli_table.c tools/client/cli_table.h \
 	tools/client/cli_text.c tools/client/cli_text.h \
@@ -134,6 +136,7 @@ libtools_a_SOURCES = \
 	tools/tenant/live_object.c tools/tenant/live_object.h \
 	tools/tenant/name_set.c tools/tenant/name_set.h \
 	tools/tenant/restore_objects.c tools/tenant/restore_objects.h \
+	tools/tenant/export_offline.c tools/tenant/export_offline.h \
 	tools/tenant/restore_source.c tools/tenant/restore_source.h \
 	tools/tenant/step_counts.c tools/tenant/step_counts.h \
 	tools/tenant/user_set.h \

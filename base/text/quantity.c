@@ -65,13 +65,13 @@ static const struct unit *find_time(const char *text, size_t size)
     return NULL;
 }
 
-/* "M", "MB" and "MiB". */
+/* "M", "MB", "MiB", and "Mi" as in Kubernetes. */
 static const struct unit *find_size(const char *text, size_t size)
 {
     if (size > 0 && tolower((unsigned char)text[size - 1]) == 'b') {
         size--;
-        size -= size == 2 && tolower((unsigned char)text[1]) == 'i';
     }
+    size -= size == 2 && tolower((unsigned char)text[1]) == 'i';
     for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
         if (strlen(sizes[i].name) == size && strncasecmp(sizes[i].name, text, size) == 0) {
             return &sizes[i];

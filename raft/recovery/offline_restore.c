@@ -464,6 +464,7 @@ static enum status open_source(struct restoring *restoring, struct error *error)
     wanted.has_copy =
         options->from_state != NULL || (is_unfinished(options->directory) && !options->starts_over);
     wanted.is_alone = true;
+    wanted.appends = !options->prepares; /* The next run would fill the holes one by one. */
     wanted.on_loaded = on_loaded;
     wanted.loaded_data = restoring;
     status = restore_open(&wanted, &restoring->archive, error);

@@ -14,7 +14,7 @@
 struct read_ahead {
     void *map; /* NULL: the system does not say where it is, and goes on as it does. */
     size_t size;
-    size_t page_bytes;
+    size_t page_bytes;  /* Of the running kernel. */
     atomic_bool is_off; /* Any thread may read it. */
 };
 

@@ -100,6 +100,8 @@ struct store {
     struct page_sample sample;
     struct scrub scrub;
     atomic_bool damaged;
+    size_t page_bytes; /* Of LMDB's pages: those of the kernel that created the file. */
+    MDB_txn *holder;   /* Of store_hold_pages(); or NULL. */
     struct read_ahead read_ahead; /* Only the flushing thread changes it. */
 
     pthread_mutex_t mutex; /* Guards what follows; held for a few instructions. */

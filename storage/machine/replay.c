@@ -17,6 +17,9 @@
 #define LOOK_ENTRIES 64u /* After so many, as it takes a commit. */
 /* Beside a running node, a replay gets this part of the memory for flushes. */
 #define SHARED_PARTS 4U
+#define LEAST_GROWTH_BYTES (UINT64_C(1) << 30)
+/* Far more than one flush writes, so a replay that fits without appending fits with it too. */
+#define LEAST_FREE_BYTES (UINT64_C(2) << 30)
 
 struct replay {
     struct store *store;
@@ -26,6 +29,8 @@ struct replay {
     size_t unflushed_bytes; /* Of entries. */
     unsigned n_not_looked;  /* Entries since it was looked at how much is in memory. */
     uint64_t last_index;
+    uint64_t most_file_bytes; /* Up to which it appends; 0: it does not. */
+    uint64_t least_free_bytes;
 
     pthread_t flusher;
     bool has_flusher;
@@ -89,12 +94,33 @@ static enum status wait_for_flush(struct replay *replay, struct error *error)
     return failure.status;
 }
 
+/* No flush may run meanwhile. */
+static enum status limit_appending(struct replay *replay, struct error *error)
+{
+    struct store_statistics statistics;
+    enum status status;
+
+    if (replay->most_file_bytes == 0) {
+        return STATUS_OK;
+    }
+    status = store_statistics(replay->store, &statistics, error);
+    if (status == STATUS_OK && (statistics.file_bytes > replay->most_file_bytes ||
+                                statistics.file_bytes > statistics.map_size_bytes / 2 ||
+                                statistics.free_disk_bytes == UINT64_MAX ||
+                                statistics.free_disk_bytes < replay->least_free_bytes)) {
+        store_release_pages(replay->store);
+        replay->most_file_bytes = 0;
+    }
+    return status;
+}
+
 /* Have all that was executed flushed, after what is being flushed. */
 static enum status start_flush(struct replay *replay, struct error *error)
 {
     bool frozen = false;
     enum status status = wait_for_flush(replay, error);
 
+    status = status == STATUS_OK ? limit_appending(replay, error) : status;
     if (status != STATUS_OK) {
         return status;
     }
@@ -137,6 +163,23 @@ enum status replay_open(struct store *store, enum replay_source source, struct r
     }
     *replay = opened;
     return STATUS_OK;
+}
+
+enum status replay_append(struct replay *replay, uint64_t spare_bytes, struct error *error)
+{
+    struct store_statistics statistics;
+    const enum status status = store_statistics(replay->store, &statistics, error);
+    uint64_t growth_bytes;
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    growth_bytes = statistics.file_bytes / 2;
+    growth_bytes = growth_bytes > LEAST_GROWTH_BYTES ? growth_bytes : LEAST_GROWTH_BYTES;
+    replay->most_file_bytes = statistics.file_bytes + growth_bytes;
+    replay->least_free_bytes =
+        spare_bytes > UINT64_MAX - LEAST_FREE_BYTES ? UINT64_MAX : LEAST_FREE_BYTES + spare_bytes;
+    return store_hold_pages(replay->store, error);
 }
 
 static void on_result(void *data, uint32_t bundle, uint32_t command, struct slice result)
@@ -225,6 +268,7 @@ void replay_close(struct replay *replay)
     }
     CHECK(pthread_cond_destroy(&replay->changed) == 0);
     CHECK(pthread_mutex_destroy(&replay->mutex) == 0);
+    store_release_pages(replay->store);
     machine_close(replay->machine);
     free(replay);
 }

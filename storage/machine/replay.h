@@ -19,6 +19,12 @@ enum replay_source {
 MUST_USE enum status replay_open(struct store *store, enum replay_source source,
                                  struct replay **replay, struct error *error);
 
+/* Let the file grow instead of filling its holes, so that each flush is one sequential write. That
+ * ends when the growth exceeds the larger of 1 GiB and half the file, or when the disk has less
+ * than 2 GiB and @spare_bytes free. Later writes reuse the space. As store_hold_pages(). */
+MUST_USE enum status replay_append(struct replay *replay, uint64_t spare_bytes,
+                                   struct error *error);
+
 /* Execute the entry at @index; NULL: what is up to there is not the state's business. As
  * machine_execute() and store_flush(). */
 MUST_USE enum status replay_execute(struct replay *replay, uint64_t index, uint64_t term,

@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +19,8 @@
 #include "storage/archive/backup/repository_open.h"
 #include "tools/backup/cli_backup_commands.h"
 #include "tools/client/interruption.h"
+
+#define SILENT_RETRY_MS 2000U
 
 #define POLL_MS 200
 
@@ -68,6 +71,17 @@ static void on_damage(void *data, const char *why)
     cli_warn("%s; trying other backups", why);
 }
 
+/* A failure that passes quickly is not worth a line. */
+static void on_retry(void *data, uint64_t failing_ms, const struct error *error)
+{
+    static atomic_bool has_warned;
+
+    (void)data;
+    if (failing_ms >= SILENT_RETRY_MS && !atomic_exchange(&has_warned, true)) {
+        cli_warn("%s; retrying", error->text);
+    }
+}
+
 static void on_mismatch(void *data, const char *warning)
 {
     struct cli_archive *archive = data;
@@ -103,6 +117,7 @@ enum cli_exit cli_archive_begin(struct cli *cli, const char *url, struct cli_arc
                                         .patience_ms = cli_archive_patience_ms(cli),
                                         .data = archive,
                                         .on_progress = on_progress,
+                                        .on_retry = on_retry,
                                         .on_damage = on_damage,
                                         .on_mismatch = on_mismatch};
     options->accepts_mismatch = cli_given(cli->options, CLI_ACCEPT_HASH_MISMATCH);
@@ -387,6 +402,9 @@ static json_t *chain_to_json(const char *base, const struct catalog *catalog)
 
     for (size_t i = catalog->n_fulls; i > 0; i--) {
         (void)json_array_append_new(fulls, full_to_json(&catalog->fulls[i - 1]));
+    }
+    if (catalog->n_damaged > 0) {
+        cli_warn("a full backup cannot be used: %s", catalog->damage);
     }
     text_time(catalog->last_time_ms, time_text);
     return json_pack("{s:s, s:o, s:o, s:o, s:o, s:s, s:o, s:o, s:s*, s:s*, s:[]}", "chain", base,

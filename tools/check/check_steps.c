@@ -1,9 +1,11 @@
 #include "tools/check/check_steps.h"
 
 #include <stdarg.h>
+#include <stdio.h>
 
 #include "base/net/exchange.h"
 #include "base/os/clock.h"
+#include "tools/check/check_proxy.h"
 
 #define SESSION_TTL_MS 600000u /* It expires if the command is killed. */
 #define POLL_WAIT_MS   2000u
@@ -81,6 +83,7 @@ static enum cli_exit step_read(struct check *check)
     if (code != CLI_OK) {
         return code;
     }
+    check->first_seq = cli_number_of(first_of(page, "items"), "seq");
     if (json_array_size(json_object_get(page, "items")) != 1 ||
         strcmp(cli_text_of(first_of(page, "items"), "type"), "first") != 0) {
         code = cli_fail(&check->cli, CLI_FAILURE,
@@ -99,9 +102,12 @@ struct stream {
     enum cli_exit code; /* Of that append. */
 };
 
-static bool has_event(const struct stream *stream, const char *field)
+bool check_has_event(const struct buffer *text, const char *type)
 {
-    return memmem(stream->text.data, stream->text.size, field, strlen(field)) != NULL;
+    char member[32];
+    const int size = snprintf(member, sizeof member, "\"type\":\"%s\"", type);
+
+    return memmem(text->data, text->size, member, (size_t)size) != NULL;
 }
 
 /* The second event is appended when the first has arrived, so it has to come on the open stream.
@@ -116,11 +122,11 @@ static enum status take_bytes(void *data, const struct exchange_answer *answer, 
     if (stream->text.size > STREAM_BYTES) {
         return error_set(error, STATUS_TOO_LARGE, "the response is not the session's event stream");
     }
-    if (!stream->has_appended && has_event(stream, "\"type\":\"first\"")) {
+    if (!stream->has_appended && check_has_event(&stream->text, "first")) {
         stream->has_appended = true;
         stream->code = append(stream->check, "second");
     }
-    return stream->code != CLI_OK || has_event(stream, "\"type\":\"second\"") ? STATUS_END
+    return stream->code != CLI_OK || check_has_event(&stream->text, "second") ? STATUS_END
                                                                               : STATUS_OK;
 }
 
@@ -146,23 +152,30 @@ static enum cli_exit explain_stream(struct check *check, enum status status,
     return code;
 }
 
-static enum cli_exit step_stream(struct check *check)
+enum cli_exit check_follow(struct check *check, struct client_request *request,
+                           exchange_write_cb take, void *data)
 {
-    struct client_request request = request_for(check, "GET", "sessions/", "/events?after_seq=0");
     struct client *client = client_open(&check->endpoint, check->cli.options->timeout_ms);
-    struct stream stream = {.check = check};
     struct exchange_answer answer;
     struct error error;
-    const enum status status =
-        client_stream(client, &request, take_bytes, &stream, &answer, &error);
+    const enum status status = client_stream(client, request, take, data, &answer, &error);
     const enum cli_exit code =
-        status == STATUS_END ? stream.code : explain_stream(check, status, &answer, &error);
+        status == STATUS_END ? CLI_OK : explain_stream(check, status, &answer, &error);
 
     exchange_answer_close(&answer);
     client_close(client);
-    client_request_close(&request);
-    buffer_close(&stream.text);
+    client_request_close(request);
     return code;
+}
+
+static enum cli_exit step_stream(struct check *check)
+{
+    struct client_request request = request_for(check, "GET", "sessions/", "/events?after_seq=0");
+    struct stream stream = {.check = check};
+    const enum cli_exit code = check_follow(check, &request, take_bytes, &stream);
+
+    buffer_close(&stream.text);
+    return code == CLI_OK ? stream.code : code;
 }
 
 /* --- A task --- */
@@ -229,8 +242,9 @@ static enum cli_exit step_task(struct check *check)
 }
 
 const struct check_step check_steps[] = {
-    {"write", step_write}, {"read", step_read}, {"stream", step_stream},
-    {"task", step_task},   {NULL, NULL},
+    {"write", step_write}, {"read", step_read},           {"stream", step_stream},
+    {"task", step_task},   {"headers", check_conditions}, {"retry", check_retry},
+    {"keys", check_keys},  {"resume", check_resume},      {NULL, NULL},
 };
 
 /* --- Cleaning up --- */
@@ -273,7 +287,13 @@ static enum cli_exit remove_agent(struct check *check)
 
 enum cli_exit check_clean_up(struct check *check)
 {
-    const enum cli_exit code = check->has_agent ? remove_agent(check) : CLI_OK;
+    enum cli_exit code = check->has_agent ? remove_agent(check) : CLI_OK;
 
+    if (code == CLI_OK && check->has_items) {
+        struct client_request request = cli_request(&check->cli, "DELETE", "items", NULL);
+
+        cli_add_query(&request, "prefix", check->name);
+        code = remove_by(check, request);
+    }
     return code == CLI_OK ? remove_by(check, request_for(check, "DELETE", "sessions/", "")) : code;
 }

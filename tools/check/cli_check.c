@@ -127,14 +127,17 @@ const struct cli_command cli_check_commands[] = {
         .name = "check",
         .operands = "",
         .summary = "run a smoke test through each endpoint",
-        .text = "Through each endpoint, writes an event, reads it, follows a stream, completes a "
-                "task, and then cleans up. Prints one line per step, and fails with the cause of "
-                "the first failed step. Requires the write right for the namespace. --timeout "
-                "applies to each step.\n"
-                "\n"
-                "Examples:\n"
-                "  holdfast check\n"
-                "  holdfast check -e n1:7080,n2:7080,n3:7080 -n smoke -o json\n",
+        .text =
+            "Through each endpoint, writes an event, reads it, follows a stream, completes a "
+            "task, and then cleans up. To find a wrong proxy, it also verifies that conditions, "
+            "idempotency keys, unusual item keys and Last-Event-ID arrive unchanged. Prints one "
+            "line per step, and fails with the cause of "
+            "the first failed step. Requires the write right for the namespace. --timeout "
+            "applies to each step.\n"
+            "\n"
+            "Examples:\n"
+            "  holdfast check\n"
+            "  holdfast check -e n1:7080,n2:7080,n3:7080 -n smoke -o json\n",
         .run = run_check,
     },
     {.name = NULL},

@@ -100,6 +100,8 @@ const struct cli_flag_info cli_flags[N_CLI_FLAGS] = {
                    "with --prepare, stay this far behind the archive's end, such as 1h"},
     [CLI_START_OVER] = {"start-over", 0, VALUE_NONE, NULL, SCOPE_LISTED,
                         "discard the prepared copy first"},
+    [CLI_FROM] = {"from", 0, VALUE_REQUIRED, "URL|FILE", SCOPE_LISTED,
+                  "read this archive or snapshot instead of asking a node"},
     [CLI_FROM_STATE] = {"from-state", 0, VALUE_REQUIRED, "DIR", SCOPE_LISTED,
                         "start from a copy of this stopped node's state instead of a full backup"},
     [CLI_CLUSTER] = {"cluster", 0, VALUE_REQUIRED, "UUID", SCOPE_LISTED,

@@ -119,6 +119,7 @@ enum cli_flag {
     CLI_DELAY,
     CLI_START_OVER,
     CLI_FROM_STATE,
+    CLI_FROM,
     N_CLI_FLAGS
 };
 

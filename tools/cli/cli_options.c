@@ -469,7 +469,7 @@ static bool asks_no_node(const struct cli_options *options)
 {
     enum cli_target target = options->command->target;
 
-    return target == CLI_TARGET_FILES ||
+    return target == CLI_TARGET_FILES || cli_given(options, CLI_FROM) ||
            (target == CLI_TARGET_OPERAND_OR_NODE && options->n_operands > 0);
 }
 

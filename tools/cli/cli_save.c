@@ -80,7 +80,7 @@ static enum cli_exit save_file(struct cli *cli, struct client_request *request,
     if (status != STATUS_OK) {
         return status == STATUS_BUSY ? CLI_CONFLICT : CLI_FAILURE;
     }
-    code = receive(cli, request, save);
+    code = save->produce != NULL ? save->produce(cli, save) : receive(cli, request, save);
     if (code == CLI_OK && (save->verify(save->data, &cli->error) != STATUS_OK ||
                            output_file_finish(&save->file, &cli->error) != STATUS_OK)) {
         code = CLI_FAILURE;

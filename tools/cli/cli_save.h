@@ -12,6 +12,9 @@ struct cli_save {
     enum status (*take)(void *data, struct slice bytes, struct error *error);
     /* Check what was received: what take() got, or what the disk has. */
     enum status (*verify)(void *data, struct error *error);
+    /* Instead of a download: write the bytes, through take() if the file is a stream. May be NULL.
+     */
+    enum cli_exit (*produce)(struct cli *cli, struct cli_save *save);
     void *data;
     /* Set before the first of these calls. */
     struct output_file file;

@@ -12,6 +12,7 @@
 #include "base/text/uuid.h"
 #include "tools/client/authorization.h"
 #include "tools/client/cli_progress.h"
+#include "tools/client/cli_reply.h"
 #include "tools/client/cli_retry.h"
 #include "tools/client/cli_text.h"
 
@@ -21,7 +22,7 @@
 #define UPLOAD_MS_PER_KIB 8
 #define MAX_BODY_BYTES    (16u << 20)
 #define MAX_RETRY_AFTER_S 3600
-#define MAX_FIELDS        6
+#define MAX_FIELDS        7
 #define QUESTION_MS       300 /* Of the time, for finding out why nothing was answered. */
 #define SILENT_MS         500 /* A retry sooner than that is nobody's concern. */
 #define REFUSAL_MS        1200 /* A node needs so long to say that there is no leader. */
@@ -91,6 +92,7 @@ static enum status send_once(struct client *client, const struct client_request 
     add_field(sent, fields, "Content-Type", request->content_type);
     add_field(sent, fields, "If-Match", request->if_match.data);
     add_field(sent, fields, "If-None-Match", request->if_none_match);
+    add_field(sent, fields, request->field.name, request->field.value);
     if (request->content_type != NULL) {
         sent->body = request->body.size == 0 ? slice_of_string("") : buffer_slice(&request->body);
     }
@@ -126,6 +128,13 @@ static enum attempt attempt_once(struct client *client, const struct client_requ
     add_field(&sent, fields, "Idempotency-Key", key);
     status = send_once(client, request, &sent, fields, answer, error);
     client->n_sent += answer->n_sent;
+    if (status == STATUS_OK && answer->status / 100 == 2 && !reply_is_from_node(request, answer)) {
+        (void)error_set(error, STATUS_MISMATCH,
+                        "the response %u did not come from a Holdfast node; check the routes and "
+                        "fixed responses of any proxy",
+                        answer->status); /* The attempt has failed. */
+        return ATTEMPT_LOST;
+    }
     if (status == STATUS_OK) {
         return ATTEMPT_ANSWERED;
     }
@@ -246,7 +255,7 @@ static void note_failure(const struct client *client, const struct client_reques
                              ? client->endpoints->socket_path
                              : address_format_url(current_node(client), url),
                          is_untrusted       ? "cannot be trusted"
-                         : answer->is_plain ? "cannot be used"
+                         : answer->is_plain || error->status == STATUS_MISMATCH ? "cannot be used"
                                             : "does not respond");
     text_append_escaped(&failure->reason, slice_of_string(error->text), TEXT_LINE);
     if (is_untrusted || answer->is_plain) {
@@ -329,6 +338,20 @@ static void show_retry(struct client *client, const struct failure *failure, uin
     }
 }
 
+static enum cli_exit accept_answer(const struct client_request *request,
+                                   struct exchange_answer *got, struct client_answer *answer,
+                                   struct error *error)
+{
+    if (reply_ignores_condition(request, got->status)) {
+        (void)error_set(error, STATUS_MISMATCH,
+                        "the write has replaced what existed, because a proxy has removed its "
+                        "header If-None-Match"); /* The exit status follows. */
+        return CLI_FAILURE;
+    }
+    *answer = take_answer(got);
+    return CLI_OK;
+}
+
 enum cli_exit client_send(struct client *client, const struct client_request *request,
                           struct client_answer *answer, struct error *error)
 {
@@ -351,8 +374,7 @@ enum cli_exit client_send(struct client *client, const struct client_request *re
         uint64_t pause_ms;
 
         if (attempt == ATTEMPT_ANSWERED && got.status >= 200 && got.status <= 299) {
-            failure.code = CLI_OK;
-            *answer = take_answer(&got);
+            failure.code = accept_answer(request, &got, answer, error);
             break;
         }
         note_failure(client, request, attempt, &got, error, &failure);

@@ -18,6 +18,7 @@ struct client_request {
     struct buffer path;        /* From the first slash, percent-encoded, with the query. */
     struct buffer if_match;    /* The field's value, with NUL; empty: none. */
     const char *if_none_match; /* NULL: none. */
+    struct name_value field;   /* One more header; zeros: none. */
     struct buffer body;
     const char *content_type; /* NULL: no body. */
     struct problem_subject subject; /* What it is about, for messages. */

@@ -239,6 +239,10 @@ static enum cli_exit follow_node(struct follower *follower, const struct address
     }
     buffer_append_string(&url, address_format_url(node, address));
     buffer_append_slice(&url, buffer_slice(&asked->path));
+    if (follower->last_id != 0) { /* A proxy may remove the header. */
+        buffer_append_format(&url, "%clastEventId=%s",
+                             memchr(url.data, '?', url.size) == NULL ? '?' : '&', last_id);
+    }
     buffer_append_byte(&url, '\0');
     request.url = (const char *)url.data;
     follower->heard_ms = clock_ms();

@@ -11,8 +11,12 @@
 #include "tools/cli/cli_save.h"
 #include "tools/tenant/cli_tenant_commands.h"
 #include "tools/tenant/export_lines.h"
+#include "tools/tenant/export_offline.h"
 
 #define ZSTD_SUFFIX ".zst"
+#define SOURCE_FLAGS                                                                               \
+    (CLI_FLAG(TO_REVISION) | CLI_FLAG(TO_TIME) | CLI_FLAG(LATEST) | CLI_FLAG(CLUSTER) |            \
+     CLI_FLAG(ACCEPT_HASH_MISMATCH) | CLI_FLAG(KEY_FILE) | CLI_FLAG(WORK_DIR))
 
 struct saving {
     struct cli_save save;
@@ -134,6 +138,25 @@ static bool wants_zstd(const char *file)
            strcmp(file + size - strlen(ZSTD_SUFFIX), ZSTD_SUFFIX) == 0;
 }
 
+static enum cli_exit produce(struct cli *cli, struct cli_save *save)
+{
+    return export_offline_produce(cli, save, wants_zstd(save->name));
+}
+
+static enum status check_export(const struct cli_options *options, struct error *error)
+{
+    const bool is_offline = cli_given(options, CLI_FROM);
+    const cli_flag_set refused = is_offline ? CLI_READ_FLAGS : SOURCE_FLAGS;
+
+    for (enum cli_flag flag = 0; flag < N_CLI_FLAGS; flag++) {
+        if ((refused >> flag & 1) != 0 && cli_given(options, flag)) {
+            return error_set(error, STATUS_INVALID, "--%s %s --from", cli_flags[flag].name,
+                             is_offline ? "cannot be combined with" : "requires");
+        }
+    }
+    return STATUS_OK;
+}
+
 static enum cli_exit run_namespace_export(struct cli *cli)
 {
     const char *name = cli->options->operands[0];
@@ -142,7 +165,8 @@ static enum cli_exit run_namespace_export(struct cli *cli)
         .save = {.name = cli->options->operands[1],
                  .noun = "export",
                  .take = take,
-                 .verify = verify},
+                 .verify = verify,
+                 .produce = cli_given(cli->options, CLI_FROM) ? produce : NULL},
     };
     enum cli_exit code;
 
@@ -171,20 +195,26 @@ const struct cli_command cli_export_commands[] = {
         .least_operands = 2,
         .most_operands = 2,
         .summary = "export a namespace to a JSON Lines file",
-        .text = "The export is consistent at one revision and contains every write that was "
-                "acknowledged before the command started. It is compressed with zstd if FILE ends "
-                "in .zst. It is written to FILE.partial, verified, and then renamed to FILE, which "
-                "only its owner can read; - means standard output. If the connection is lost, the "
-                "download resumes. The node first writes the export to its own disk, so the first "
-                "byte can take a while. Requires the backup right.\n"
-                "\n"
-                "--timeout limits the time without progress, not the entire download. Default: no "
-                "limit until the first byte while the node is alive, then 60s.\n"
-                "\n"
-                "Examples:\n"
-                "  holdfast namespace export shop shop.jsonl.zst\n"
-                "  holdfast namespace export shop - | jq -c 'select(.kind == \"item\")'\n",
-        .flags = CLI_READ_FLAGS,
+        .text =
+            "The export is consistent at one revision and contains every write that was "
+            "acknowledged before the command started. It is compressed with zstd if FILE ends "
+            "in .zst. It is written to FILE.partial, verified, and then renamed to FILE, which "
+            "only its owner can read; - means standard output. If the connection is lost, the "
+            "download resumes. The node first writes the export to its own disk, so the first "
+            "byte can take a while. Requires the backup right.\n"
+            "\n"
+            "With --from, the export comes from an archive or a snapshot, and needs no cluster. "
+            "The state is restored into --work-dir first, and removed afterwards.\n"
+            "\n"
+            "--timeout limits the time without progress, not the entire download. Default: no "
+            "limit until the first byte while the node is alive, then 60s.\n"
+            "\n"
+            "Examples:\n"
+            "  holdfast namespace export shop shop.jsonl.zst\n"
+            "  holdfast namespace export shop shop.jsonl --from s3://backups/holdfast\n"
+            "  holdfast namespace export shop - | jq -c 'select(.kind == \"item\")'\n",
+        .flags = CLI_READ_FLAGS | CLI_FLAG(FROM) | SOURCE_FLAGS,
+        .check = check_export,
         .run = run_namespace_export,
     },
     {.name = NULL},

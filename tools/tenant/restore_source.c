@@ -224,24 +224,37 @@ static bool is_snapshot(const struct export_file *file)
            strcmp(start, IMAGE_MAGIC) == 0;
 }
 
-static enum cli_exit open_file(struct source *source)
+static enum cli_exit open_source(struct cli *cli, const char *ns, struct export_file *file,
+                                 bool may_be_export)
 {
-    struct cli *cli = source->cli;
-    enum cli_exit code = cli_archive_check_file(cli, source->file->name);
+    struct source source = {.cli = cli, .ns = ns, .file = file};
+    enum cli_exit code;
 
-    if (code == CLI_OK && export_file_open(source->file, &cli->error) != STATUS_OK) {
-        code = cli_archive_exit(cli->error.status);
+    if (strstr(file->name, "://") != NULL) {
+        return export_from(&source, restore_archive);
     }
-    return code == CLI_OK && is_snapshot(source->file) ? export_from(source, restore_snapshot)
-                                                       : code;
+    code = cli_archive_check_file(cli, file->name);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (export_file_open(file, &cli->error) != STATUS_OK) {
+        return cli_archive_exit(cli->error.status);
+    }
+    if (is_snapshot(file)) {
+        return export_from(&source, restore_snapshot);
+    }
+    return may_be_export ? CLI_OK
+                         : cli_fail(cli, CLI_FAILURE, "\"%s\" is not a snapshot", file->name);
+}
+
+enum cli_exit restore_source_export(struct cli *cli, const char *ns, struct export_file *file)
+{
+    return open_source(cli, ns, file, false);
 }
 
 enum cli_exit restore_source_open(struct cli *cli, const char *ns, struct export_file *file)
 {
-    struct source source = {.cli = cli, .ns = ns, .file = file};
-    const enum cli_exit code = strstr(file->name, "://") != NULL
-                                   ? export_from(&source, restore_archive)
-                                   : open_file(&source);
+    const enum cli_exit code = open_source(cli, ns, file, true);
 
     if (code == CLI_OK &&
         export_file_check(file, cli_given(cli->options, CLI_EDITED), &cli->error) != STATUS_OK) {

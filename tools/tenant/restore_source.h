@@ -9,5 +9,7 @@
  * temporary directory, from which the namespace @ns is exported: with --session or --items, only
  * these. The directory is removed in any case. */
 enum cli_exit restore_source_open(struct cli *cli, const char *ns, struct export_file *file);
+/* The same, but the source must not be an export, and the result is not checked. */
+enum cli_exit restore_source_export(struct cli *cli, const char *ns, struct export_file *file);
 
 #endif

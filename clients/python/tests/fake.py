@@ -63,6 +63,7 @@ async def respond(request):
         await asyncio.sleep(answer.get("wait_ms", 0) / 1000)
         is_json = "json" in answer
         headers = {"content-type": "application/json" if is_json else "text/plain"}
+        headers |= {} if answer.get("bare") else {"holdfast-revision": "0"}
         headers |= answer.get("headers", {}) | {
             "connection": "close",
             "transfer-encoding": "chunked",

@@ -14,8 +14,9 @@ import {
 import type { Gate } from './gate.js'
 import { runInside } from './hooks.js'
 import { withQuery, type Operation } from './operation.js'
+import { changeIn, isFromNode } from './replies.js'
 import { now } from './time.js'
-import type { HttpRequest } from './transport.js'
+import type { HttpRequest, HttpResponse } from './transport.js'
 import type { ReadOptions, WriteOptions } from './types.js'
 
 // A node reads so much of a body that it refuses. Then it closes the connection, and its 413 may be lost.
@@ -87,6 +88,25 @@ function decode(type: string, body: Uint8Array): unknown {
   return /^application\/([\w.-]+\+)?json/.test(type) ? JSON.parse(textOf(body)) : textOf(body)
 }
 
+/** Undefined if no node has sent it. */
+function replyOf<Body>(
+  { method }: HttpRequest,
+  path: string,
+  { response, body }: { response: HttpResponse; body: Uint8Array },
+  ignoresBody = false,
+): Reply<Body> | undefined {
+  const { status, header } = response
+  let value: unknown
+  const decoded = (): unknown => (value ??= decode(header('content-type') ?? '', body))
+  try {
+    if (!isFromNode(method, path, response, decoded)) return undefined
+    return { status, header, body: (ignoresBody ? undefined : decoded()) as Body }
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined
+    throw error
+  }
+}
+
 export function errorOf(failure: Failure, facts: CallFacts): HoldfastError {
   return new (classOf(failure.problem))(failure.reason, facts, failure.problem, failure.cause)
 }
@@ -145,20 +165,17 @@ async function sendWithRetries<Body>(
     const began = now()
     const request = requestOf(scope, operation, options, idempotency_key)
     if (addedHeaders) request.headers = { ...addedHeaders, ...request.headers }
-    const outcome = await attempts.send(request, { wait_ms: operation.wait_ms, end, gate, onWait: options.onWait })
+    let outcome = await attempts.send(request, { wait_ms: operation.wait_ms, end, gate, onWait: options.onWait })
     if (!isFailure(outcome)) {
-      const { status, header } = outcome.response
-      const type = header('content-type') ?? ''
-      try {
-        // A web server in the wrong place answers every path with its start page.
-        if (type.startsWith('text/html') && path.startsWith('/v1/')) throw new SyntaxError('it is HTML')
-        const isIgnored = options.ignoreBody && cluster.aroundRequest === undefined
-        return { status, header, body: (isIgnored ? undefined : decode(type, outcome.body)) as Body }
-      } catch (cause) {
-        facts.may_be_executed = first.kind !== 'read'
-        const message = `the response from ${attempts.endpoint} did not come from a Holdfast node`
-        throw new HoldfastError(message, facts, { status }, cause)
+      const { response } = outcome
+      const reply = replyOf<Body>(request, path, outcome, options.ignoreBody && cluster.aroundRequest === undefined)
+      if (reply !== undefined) {
+        const change = changeIn(request, path, response, reply.body)
+        if (change === undefined) return reply
+        throw new HoldfastError(change, { ...facts, may_be_executed: true }, { status: response.status })
       }
+      const reason = `the response ${response.status} from ${attempts.endpoint} did not come from a Holdfast node`
+      outcome = { reason, problem: {}, isUncertain: true }
     }
 
     if (outcome === QUEUED && !signal?.aborted) throw timeOut(failure ?? outcome)

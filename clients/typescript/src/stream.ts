@@ -4,6 +4,7 @@ import { errorOf, targetOf } from './call.js'
 import type { Cluster } from './cluster.js'
 import { InvalidArgument, isRefusal, messageOf } from './errors.js'
 import { FrameParser } from './frames.js'
+import { withQuery } from './operation.js'
 import { RepeatedWait, TIMED_OUT, now } from './time.js'
 
 // Nodes send something at least every 15 s.
@@ -87,10 +88,16 @@ export async function* follow<T>(
   const facts = { method: 'GET', path: url.replace(/\?.*/, ''), may_be_executed: false }
   const stream: Stream = { signal, events }
   let attempts = new Attempts(cluster, signal)
+  let knowsQuery = true // Nodes of release 0.2.0 take only the header, which a proxy may remove.
 
   while (!signal?.aborted) {
     const headers = { accept: 'text/event-stream', ...(stream.last_id ? { 'last-event-id': stream.last_id } : {}) }
-    const outcome = await attempts.send({ url, method: 'GET', headers }, { isStream: true })
+    const resumed = knowsQuery && stream.last_id ? withQuery(url, { lastEventId: stream.last_id }) : url
+    const outcome = await attempts.send({ url: resumed, method: 'GET', headers }, { isStream: true })
+    if (isFailure(outcome) && outcome.problem.status === 400 && resumed !== url) {
+      knowsQuery = false
+      continue
+    }
     const opened = now()
     let failure: Failure
     if (isFailure(outcome)) {

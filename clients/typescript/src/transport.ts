@@ -10,6 +10,8 @@ export interface HttpRequest {
 
 export interface HttpResponse {
   status: number
+  /** A replaced `fetch` has made it up, as in an application's tests. */
+  isMock?: boolean
   header(name: string): string | undefined
   /** The whole body. Rejects if it is cut off. */
   bytes(): Promise<Uint8Array>
@@ -35,6 +37,7 @@ export type Fetch = (
   init: { method: string; headers: Record<string, string>; body?: any; signal: any; redirect: 'manual' },
 ) => Promise<{
   status: number
+  url?: string
   headers: { get(name: string): string | null }
   arrayBuffer(): Promise<ArrayBuffer>
   body?: { getReader(): { read(): Promise<{ done: boolean; value?: Uint8Array | undefined }> } } | null
@@ -80,7 +83,8 @@ function wrap(response: Awaited<ReturnType<Fetch>>, onProgress: () => void): Htt
     }
     return concat(pieces)
   }
-  return { status: response.status, header: (name) => response.headers.get(name) ?? undefined, bytes, read }
+  const header = (name: string): string | undefined => response.headers.get(name) ?? undefined
+  return { status: response.status, isMock: !response.url, header, bytes, read }
 }
 
 export function fetchTransport(fetch: Fetch): Transport {

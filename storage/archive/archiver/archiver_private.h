@@ -73,6 +73,7 @@ struct archiver {
     uint64_t wrong_state_index; /* The chain has this node's entries there, but another state. */
     bool lifts_journal_limit;
     uint64_t squeeze_due_ms;
+    bool has_warned_of_held;
     bool prunes_on;        /* The last turn's pruning has left some, and the catalog is new. */
     uint64_t prune_end_ms; /* When this turn's is enough. */
     struct merge *merge;   /* What is being merged; NULL: nothing is. */

@@ -34,10 +34,19 @@ static enum status on_read(void *data, uint64_t bytes, struct error *error)
 
 static void on_held(void *data, const char *why)
 {
-    const struct archiver *archiver = data;
+    struct archiver *archiver = data;
 
-    log_info("archive", "removal of an old backup postponed repository=%s: %s",
-             archiver->status.url, why);
+    if (archiver->has_warned_of_held) {
+        log_info("archive", "removal of an old backup postponed repository=%s: %s",
+                 archiver->status.url, why);
+        return;
+    }
+    archiver->has_warned_of_held = true;
+    log_warn(
+        "archive",
+        "removal of an old backup postponed repository=%s: %s; unless it is under Object Lock, "
+        "grant the right to delete, such as s3:DeleteObject",
+        archiver->status.url, why);
 }
 
 static void on_damage(void *data, const char *why)

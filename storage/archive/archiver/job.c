@@ -191,6 +191,8 @@ static enum status restore_copy(struct job *job, struct restore_facts *facts, st
         .to_revision = UINT64_MAX,
         .to_time_ms = is_test ? job->options.to_time_ms : UINT64_MAX,
         .to_index = is_test ? 0 : job->options.to_index,
+        .appends = true,
+        .spare_bytes = job->options.reserve_bytes + job->options.full.expected_bytes,
         .is_temporary = true,
         .or_latest = true,
         .n_threads = 1, /* Each takes 16 MiB. */

@@ -46,6 +46,8 @@ struct fetcher {
 struct ahead {
     struct repository repository; /* First: what others have is this. */
     struct repository *direct;    /* The reader's own. */
+    void (*on_retry)(void *data, uint64_t failing_ms, const struct error *error);
+    void *retry_data;
     struct ahead_object *objects;
     struct piece *pieces;
     size_t n_pieces;
@@ -318,6 +320,15 @@ static void cut(struct ahead *ahead, const struct ahead_options *options)
     }
 }
 
+static void on_fetch_retry(void *data, uint64_t failing_ms, const struct error *error)
+{
+    const struct ahead *ahead = data;
+
+    if (ahead->on_retry != NULL) {
+        ahead->on_retry(ahead->retry_data, failing_ms, error);
+    }
+}
+
 static enum status open_handles(struct ahead *ahead, const struct ahead_options *options,
                                 struct error *error)
 {
@@ -326,15 +337,19 @@ static enum status open_handles(struct ahead *ahead, const struct ahead_options 
         .data = options->data,
         .is_canceled = options->is_canceled,
         .patience_ms = options->patience_ms,
+        .on_retry = options->on_retry,
     };
     const struct repository_options fetched = {
         .url = options->url,
         .data = ahead,
         .is_canceled = is_closing,
         .patience_ms = options->patience_ms,
+        .on_retry = on_fetch_retry,
     };
     enum status status = repository_open(&own, &ahead->direct, error);
 
+    ahead->on_retry = options->on_retry;
+    ahead->retry_data = options->data;
     while (status == STATUS_OK && ahead->n_fetchers < options->n_threads) {
         struct fetcher *fetcher = &ahead->fetchers[ahead->n_fetchers];
 

@@ -27,6 +27,8 @@ struct ahead_options {
     void *data;
     bool (*is_canceled)(void *data); /* As in repository_options: by who reads. */
     uint64_t patience_ms;            /* As there. */
+    /* As there, but on any thread. */
+    void (*on_retry)(void *data, uint64_t failing_ms, const struct error *error);
 };
 
 /* Begins to fetch at once. As repository_open(), and STATUS_IO and others: a thread could not be

@@ -193,12 +193,21 @@ static int compare_fulls(const void *a, const void *b)
     return strcmp(one->directory, other->directory);
 }
 
+/* A server's STATUS_IO is about the server, but that of a directory is about the file. */
+static bool is_refusal(const struct repository *repository, enum status status)
+{
+    return status == STATUS_PERMISSION ||
+           (status == STATUS_IO && repository_path(repository) != NULL);
+}
+
 /* Fulls without a manifest are none. */
 static enum status read_manifests(struct loading *loading, struct repository *repository,
                                   struct error *error)
 {
     struct catalog *catalog = loading->catalog;
     size_t n = 0;
+    size_t n_refused = 0;
+    struct error refusal;
     enum status status = STATUS_OK;
 
     for (size_t i = 0; i < catalog->n_fulls && status == STATUS_OK; i++) {
@@ -210,6 +219,11 @@ static enum status read_manifests(struct loading *loading, struct repository *re
 
             *full = catalog->fulls[i];
             status = read_manifest(repository, &loading->listed[i], full, error);
+            if (is_refusal(repository, status)) {
+                refusal = *error;
+                n_refused++;
+                status = STATUS_CORRUPT;
+            }
             if (status == STATUS_CORRUPT) {
                 note_damage(catalog, &loading->listed[i], full, error);
                 status = STATUS_OK;
@@ -222,6 +236,10 @@ static enum status read_manifests(struct loading *loading, struct repository *re
     catalog->n_fulls = n;
     if (n > 0) {
         qsort(catalog->fulls, n, sizeof *catalog->fulls, compare_fulls);
+    }
+    if (status == STATUS_OK && n > 0 && n_refused == n) { /* So it is not about one object. */
+        *error = refusal;
+        return refusal.status;
     }
     return status;
 }
@@ -393,11 +411,43 @@ static enum status find_end(struct catalog *catalog, struct repository *reposito
     return status;
 }
 
+/* A listing may lag or end early, but the next delta's name follows from the last index. */
+static enum status find_unlisted(struct catalog *catalog, struct repository *repository,
+                                 const char *base, const struct master_keys *keys,
+                                 struct error *error)
+{
+    char name[NAMES_BYTES];
+    uint64_t next = 0;
+    enum status status = STATUS_OK;
+
+    while (status == STATUS_OK && catalog->last_index >= next && catalog->end_damage_index == 0) {
+        next = catalog->last_index + 1;
+        names_delta(base, next, name);
+        status = look_at_end(catalog, repository, name, next, keys, error);
+        if (status == STATUS_OK) {
+            catalog->deltas =
+                memory_resize(catalog->deltas, (catalog->n_deltas + 1) * sizeof *catalog->deltas);
+            catalog->deltas[catalog->n_deltas++] = (struct catalog_delta){.first_index = next};
+        }
+    }
+    catalog_settle(catalog);
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
 enum status catalog_load(struct repository *repository, const char *base,
                          const struct master_keys *keys, struct catalog *catalog,
                          struct error *error)
 {
-    return catalog_reload(repository, base, keys, NULL, catalog, error);
+    enum status status = catalog_reload(repository, base, keys, NULL, catalog, error);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = find_unlisted(catalog, repository, base, keys, error);
+    if (status != STATUS_OK) {
+        catalog_close(catalog);
+    }
+    return status;
 }
 
 enum status catalog_reload(struct repository *repository, const char *base,

@@ -77,8 +77,9 @@ struct catalog {
 MUST_USE enum status catalog_load(struct repository *repository, const char *base,
                                   const struct master_keys *keys, struct catalog *catalog,
                                   struct error *error);
-/* The same, but large fulls that are whole in @known are not listed again, except for the newest:
- * 30 days of 1 TB are 270 000 segments, and a server lists 1000 per request. @known may be NULL. */
+/* The same for the chain's writer: it looks for no delta that the listing lacks. Large fulls that
+ * are whole in @known are not listed again, except for the newest: 30 days of 1 TB are 270 000
+ * segments, and a server lists 1000 per request. @known may be NULL. */
 #define CATALOG_LARGE_SEGMENTS 1000u
 MUST_USE enum status catalog_reload(struct repository *repository, const char *base,
                                     const struct master_keys *keys, const struct catalog *known,

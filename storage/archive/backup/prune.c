@@ -26,13 +26,45 @@ static enum status remove_one(struct pruning *pruning, const char *name, struct 
     return status;
 }
 
+/* A listing may lack an object that must keep others. One that cannot be read exists too. */
+static enum status look_for(const struct pruning *pruning, const char *name, bool *exists,
+                            struct error *error)
+{
+    struct buffer bytes = BUFFER_EMPTY;
+    const enum status status =
+        repository_read(pruning->options->repository, name, 0, 1, &bytes, error);
+
+    buffer_close(&bytes);
+    *exists = status != STATUS_NOT_FOUND;
+    return status == STATUS_NOT_FOUND || status == STATUS_CORRUPT ? STATUS_OK : status;
+}
+
+static enum status remove_orphan(struct pruning *pruning, const char *orphan, struct error *error)
+{
+    struct names_parsed parsed;
+    char name[NAMES_BYTES];
+    bool has_manifest;
+    enum status status;
+
+    CHECK(names_parse(orphan, &parsed)); /* The catalog has parsed it. */
+    names_manifest(parsed.full_directory, name);
+    status = look_for(pruning, name, &has_manifest, error);
+    return status == STATUS_OK && !has_manifest ? remove_one(pruning, orphan, error) : status;
+}
+
 /* The manifest first: what is left of a full without it is invisible. */
 static enum status remove_full(struct pruning *pruning, const struct catalog_full *full,
                                struct error *error)
 {
     char name[NAMES_BYTES];
+    bool is_pinned;
     enum status status;
 
+    names_pin(full->directory, name);
+    status = look_for(pruning, name, &is_pinned, error);
+    if (status != STATUS_OK || is_pinned) {
+        return status;
+    }
     status = marks_forget(pruning->options->repository, full->directory, error);
     if (status == STATUS_OK) {
         names_manifest(full->directory, name);
@@ -205,7 +237,7 @@ static enum status remove_planned(struct pruning *pruning, struct error *error)
         status = remove_all_twice(pruning, plan, error);
     }
     for (size_t i = 0; i < plan->n_orphans && status == STATUS_OK; i++) {
-        status = remove_one(pruning, catalog->orphans[i].name, error);
+        status = remove_orphan(pruning, catalog->orphans[i].name, error);
         (void)is_held(pruning, &status, error); /* The next one may not be. */
     }
     return status;

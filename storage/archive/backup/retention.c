@@ -9,6 +9,16 @@ static uint64_t age_ms(const struct catalog_full *full, uint64_t now_ms)
     return now_ms > full->time_ms ? now_ms - full->time_ms : 0;
 }
 
+/* One whose manifest cannot be read may become readable again. It is older than those after it. */
+static uint64_t least_age_ms(const struct catalog *catalog, size_t i, uint64_t now_ms)
+{
+    while (i < catalog->n_fulls && catalog->fulls[i].created_ms == 0 &&
+           !catalog->fulls[i].is_whole) {
+        i++;
+    }
+    return i == catalog->n_fulls ? 0 : age_ms(&catalog->fulls[i], now_ms);
+}
+
 /* The newest whole full that is older than @ms; n_fulls: none. */
 static size_t newest_older_than(const struct catalog *catalog, uint64_t ms, uint64_t now_ms)
 {
@@ -170,12 +180,8 @@ void retention_plan(const struct catalog *catalog, const struct retention_policy
         drop_twice(catalog, now_ms - policy->grace_ms, 0, plan);
     }
     for (size_t i = 0; i < kept; i++) {
-        bool is_old = age_ms(&catalog->fulls[i], now_ms) >= policy->fulls_ms + policy->grace_ms;
+        const bool is_old = least_age_ms(catalog, i, now_ms) >= policy->fulls_ms + policy->grace_ms;
 
-        /* The age of one with a damaged manifest is unknown, and the damage may be temporary. */
-        if (catalog->fulls[i].created_ms == 0 && !catalog->fulls[i].is_whole && i > anchor) {
-            continue;
-        }
         if (is_old && (anchor == catalog->n_fulls ? false : i != anchor)) {
             drop_full(catalog, i, plan);
         }

@@ -17,6 +17,7 @@ enum status restore_open(const struct restore_options *options, struct restore *
         .data = options->data,
         .is_canceled = options->is_canceled,
         .patience_ms = options->patience_ms,
+        .on_retry = options->on_retry,
     };
     struct restore *opened = memory_new_zeroed(1, sizeof *opened);
     enum status status;
@@ -160,9 +161,12 @@ enum status restore_open_state(struct restore *restore, const char *directory, s
     facts->mismatches = 0;
     facts->is_stuck = false;
     attempt->last_match = (struct restore_point){facts->index, facts->revision, facts->time_ms};
-    return replay_open(attempt->store,
-                       restore->options.is_alone ? REPLAY_ARCHIVE_ALONE : REPLAY_ARCHIVE,
-                       &attempt->replay, error);
+    status = replay_open(attempt->store,
+                         restore->options.is_alone ? REPLAY_ARCHIVE_ALONE : REPLAY_ARCHIVE,
+                         &attempt->replay, error);
+    return status == STATUS_OK && restore->options.appends
+               ? replay_append(attempt->replay, restore->options.spare_bytes, error)
+               : status;
 }
 
 void restore_end_attempt(struct restore *restore)

@@ -36,6 +36,9 @@ struct restore_options {
     uint64_t delay_ms;     /* Stop so long before the archive's end at the latest. */
     bool has_copy;         /* For restore_continue(), which needs no full backup. */
     bool is_alone;         /* It may use the memory of a node, to replay faster. */
+    /* For a state that no later run continues: as replay_append(), with this as @spare_bytes. */
+    bool appends;
+    uint64_t spare_bytes;
     bool is_temporary;     /* As in store_options. */
     bool or_latest;        /* If the archive ends before that point, its end will do. */
     bool accepts_mismatch; /* Keep the state even if its last step has another hash or revision. */
@@ -43,6 +46,8 @@ struct restore_options {
     void *data;
     bool (*is_canceled)(void *data); /* As in repository.h. */
     uint64_t patience_ms;            /* As there. */
+    /* As there, but on any thread. May be NULL. */
+    void (*on_retry)(void *data, uint64_t failing_ms, const struct error *error);
     /* May be NULL. @of_bytes: 0: not known. */
     void (*on_progress)(void *data, enum restore_phase phase, uint64_t bytes, uint64_t of_bytes);
     /* About so many more bytes of the state were written. It may wait, to keep a rate; a failure

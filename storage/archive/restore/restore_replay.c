@@ -44,6 +44,7 @@ enum status restore_read_ahead(struct restore *restore, const struct manifest *m
         .data = restore->options.data,
         .is_canceled = restore->options.is_canceled,
         .patience_ms = restore->options.patience_ms,
+        .on_retry = restore->options.on_retry,
     };
     enum status status;
 

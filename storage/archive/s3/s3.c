@@ -192,6 +192,8 @@ static enum status read_object(struct repository *repository, const char *name, 
         status = STATUS_OK; /* The object ends before @offset. */
     } else if (status == STATUS_OK) {
         buffer_append(bytes, call.answer.body.data, size == 0 ? 0 : call.answer.body.size);
+    } else if (strcmp(call.problem.code, "InvalidObjectState") == 0) {
+        (void)error_prefix(error, "it is in cold storage, and must be restored there first");
     }
     s3_call_close(&call);
     return status == STATUS_OK ? status : explain(s3, "read", name, status, error);

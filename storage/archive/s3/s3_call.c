@@ -132,6 +132,7 @@ static const struct meaning meanings[] = {
     {"InternalError", 0, STATUS_IO, CONDUCT_AGAIN},
     {"InvalidAccessKeyId", 0, STATUS_PERMISSION, CONDUCT_END},
     {"InvalidDigest", 0, STATUS_CORRUPT, CONDUCT_END},
+    {"InvalidObjectState", 0, STATUS_CORRUPT, CONDUCT_END}, /* Only this object is unusable. */
     {"InvalidRange", 0, STATUS_END, CONDUCT_END},
     {"InvalidToken", 0, STATUS_PERMISSION, CONDUCT_KEY},
     {"NoSuchBucket", 0, STATUS_NOT_FOUND, CONDUCT_END},

@@ -19,7 +19,7 @@ static size_t number_at(MDB_val list, size_t i)
 /* Gives LMDB's result. */
 static int drop_list(const struct store *store, MDB_val list)
 {
-    const size_t page_bytes = store->read_ahead.page_bytes;
+    const size_t page_bytes = store->page_bytes;
     const size_t n_words = list.mv_size / sizeof(size_t);
     size_t end = 0; /* Of the current run of adjacent pages; 0: there is none. */
 

@@ -47,7 +47,9 @@ static int find_leaf(const struct store *store, MDB_cursor *cursor, struct memta
     MDB_val key = val_of(memtable_key(node));
     const int rv = mdb_cursor_get(cursor, &key, NULL, MDB_SET_RANGE);
 
-    *leaf = rv == 0 ? (uintptr_t)key.mv_data / store->read_ahead.page_bytes : 0;
+    *leaf = rv == 0
+                ? ((uintptr_t)key.mv_data - (uintptr_t)store->read_ahead.map) / store->page_bytes
+                : 0;
     return rv == MDB_NOTFOUND ? 0 : rv;
 }
 

@@ -104,22 +104,32 @@ static enum status look_up(struct store *store, MDB_val key)
     return store_status(store, rv);
 }
 
-/* Keys and values point into the map, which begins at a page boundary. */
-static const uint8_t *page_of(MDB_val bytes, size_t page_bytes)
+/* Keys and values point into the map. It begins at a page of the kernel, which may be smaller than
+ * the file's pages. */
+static const uint8_t *page_of(const struct store *store, MDB_val bytes)
 {
-    return (const uint8_t *)bytes.mv_data - (uintptr_t)bytes.mv_data % page_bytes;
+    const uintptr_t offset = (uintptr_t)bytes.mv_data - (uintptr_t)store->read_ahead.map;
+
+    return (const uint8_t *)bytes.mv_data - offset % store->page_bytes;
+}
+
+static bool knows_headers(const struct store *store)
+{
+    return MDB_VERSION_MAJOR == 0 &&
+           (store->read_ahead.map != NULL || store->page_bytes <= store->read_ahead.page_bytes);
 }
 
 /* Of the leaf that holds @key. Reads use neither a page's number nor the bounds of its free space,
  * but a write would free another page, or write outside its copy of this one. *@map is where the
  * file is mapped: 0 for the first call, which sets it. */
-static bool has_valid_header(MDB_val key, size_t page_bytes, uintptr_t *map)
+static bool has_valid_header(const struct store *store, MDB_val key, uintptr_t *map)
 {
-    const uint8_t *page = page_of(key, page_bytes);
+    const size_t page_bytes = store->page_bytes;
+    const uint8_t *page = page_of(store, key);
     struct page_header header;
     size_t lowest = page_bytes;
 
-    if (MDB_VERSION_MAJOR != 0) {
+    if (!knows_headers(store)) {
         return true;
     }
     memcpy(&header, page, sizeof header);
@@ -140,17 +150,17 @@ static bool has_valid_header(MDB_val key, size_t page_bytes, uintptr_t *map)
 }
 
 /* A large value has pages of its own. Deleting it frees the page that their header names. */
-static enum status check_overflow(struct store *store, MDB_val key, MDB_val value,
-                                  size_t page_bytes, uintptr_t map)
+static enum status check_overflow(struct store *store, MDB_val key, MDB_val value, uintptr_t map)
 {
-    const uint8_t *page = page_of(value, page_bytes);
+    const uint8_t *page = page_of(store, value);
     struct page_header header;
 
-    if (MDB_VERSION_MAJOR != 0 || page == page_of(key, page_bytes)) {
+    if (!knows_headers(store) || page == page_of(store, key)) {
         return STATUS_OK;
     }
     memcpy(&header, page, sizeof header);
-    if (header.flags != OVERFLOW_PAGE || header.number != ((uintptr_t)page - map) / page_bytes) {
+    if (header.flags != OVERFLOW_PAGE ||
+        header.number != ((uintptr_t)page - map) / store->page_bytes) {
         store_note_damage(store, "a page has a wrong header");
         return STATUS_CORRUPT;
     }
@@ -158,18 +168,17 @@ static enum status check_overflow(struct store *store, MDB_val key, MDB_val valu
 }
 
 /* @before is the record that this step has read before @key; without data if there is none. */
-static enum status check_new_leaf(struct store *store, MDB_val before, MDB_val key,
-                                  size_t page_bytes, uintptr_t *map)
+static enum status check_new_leaf(struct store *store, MDB_val before, MDB_val key, uintptr_t *map)
 {
     enum status status = STATUS_OK;
 
     if (before.mv_data != NULL) {
-        if (page_of(before, page_bytes) == page_of(key, page_bytes)) {
+        if (page_of(store, before) == page_of(store, key)) {
             return STATUS_OK;
         }
         status = look_up(store, before);
     }
-    if (status == STATUS_OK && !has_valid_header(key, page_bytes, map)) {
+    if (status == STATUS_OK && !has_valid_header(store, key, map)) {
         store_note_damage(store, "a page has a wrong header");
         status = STATUS_CORRUPT;
     }
@@ -186,18 +195,16 @@ static enum status walk(struct store *store, MDB_cursor *cursor)
     MDB_val value = {0};
     MDB_val key = {0};
     uintptr_t map = 0;
-    MDB_stat tree;
     enum status status;
-    int rv = mdb_stat(scrub->mdb, store->records, &tree);
+    int rv = start_behind(scrub, cursor, &key, &value);
 
-    rv = rv != 0 ? rv : start_behind(scrub, cursor, &key, &value);
     while (rv == 0) {
         status = take_record(store, key, value);
         if (status == STATUS_OK) {
-            status = check_new_leaf(store, before, key, tree.ms_psize, &map);
+            status = check_new_leaf(store, before, key, &map);
         }
         if (status == STATUS_OK) {
-            status = check_overflow(store, key, value, tree.ms_psize, map);
+            status = check_overflow(store, key, value, map);
         }
         if (status != STATUS_OK) {
             return status;

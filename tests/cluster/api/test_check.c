@@ -69,7 +69,7 @@ static void assert_steps(const char *expected)
     buffer_close(&found);
 }
 
-#define ALL_STEPS "write+read+stream+task+clean up+"
+#define ALL_STEPS "write+read+stream+task+headers+retry+keys+resume+clean up+"
 
 static void assert_nothing_is_left(void)
 {

@@ -285,6 +285,29 @@ static void a_namespace_is_copied_and_rolled_back(void **state)
     f.n_unfinished--;
 }
 
+static void an_export_from_an_archive_equals_the_live_one(void **state)
+{
+    (void)state;
+    f.n_unfinished++;
+    run(0, "",
+        "$hf namespace create lab; export HOLDFAST_NAMESPACE=lab; $hf put a 1; "
+        "$hf session append s 1 2 3 --create; $hf task create mail 7; "
+        "$hf namespace export lab live.jsonl; $hf snapshot save lab.image; $hf put later 1; "
+        "$hf archive now; export HOLDFAST_ENDPOINTS=nonsense; "
+        "$hf namespace export lab old.jsonl.zst --from \"$archive\" "
+        "--to-revision \"$(head -n 1 live.jsonl | jq .revision)\"; "
+        "zstd -qd old.jsonl.zst; $hf namespace export lab - --from lab.image >image.jsonl; "
+        "cmp live.jsonl old.jsonl; cmp live.jsonl image.jsonl; "
+        "$hf namespace export lab - --from \"$archive\" | grep -c later");
+    run(3, "namespace \"none\" did not exist",
+        "$hf namespace export none failed.jsonl --from \"$archive\"");
+    run(1, "is not a snapshot", "$hf namespace export lab failed.jsonl --from live.jsonl");
+    run(2, "--to-time requires --from",
+        "$hf namespace export lab failed.jsonl --to-time 2026-01-01T00:00:00Z");
+    run(0, "", "rmdir work; ! ls failed*");
+    f.n_unfinished--;
+}
+
 static void a_refused_file_deletes_nothing(void **state)
 {
     (void)state;
@@ -416,6 +439,7 @@ int main(void)
         cmocka_unit_test(deleted_data_comes_back_while_the_tenant_writes),
         cmocka_unit_test(what_exceeds_a_quota_is_named),
         cmocka_unit_test(a_namespace_is_copied_and_rolled_back),
+        cmocka_unit_test(an_export_from_an_archive_equals_the_live_one),
         cmocka_unit_test(a_refused_file_deletes_nothing),
         cmocka_unit_test(a_killed_command_leaves_no_part_of_a_session),
         cmocka_unit_test(an_import_survives_the_loss_of_its_leader),

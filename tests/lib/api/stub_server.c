@@ -78,11 +78,14 @@ static const struct stub_step *note(struct stub_server *server, const struct buf
 static bool answer(const struct client *client, const struct stub_step *step)
 {
     const char *body = step->body == NULL ? "" : step->body;
+    const bool is_marked =
+        step->fields != NULL && strstr(step->fields, "Holdfast-Revision") != NULL;
     struct buffer text = BUFFER_EMPTY;
     ssize_t n;
 
-    buffer_append_format(&text, "HTTP/1.1 %u X\r\n%sContent-Length: %zu\r\n\r\n%s", step->status,
+    buffer_append_format(&text, "HTTP/1.1 %u X\r\n%s%sContent-Length: %zu\r\n\r\n%s", step->status,
                          step->fields == NULL ? "" : step->fields,
+                         is_marked ? "" : "Holdfast-Revision: 0\r\n",
                          strlen(body) + (step->conduct == STUB_CUT ? 1 : 0), body);
     n = send(client->fd, text.data, text.size, MSG_NOSIGNAL);
     buffer_close(&text);

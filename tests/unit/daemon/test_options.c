@@ -138,7 +138,13 @@ static void the_console_is_on_or_off(void **state)
     assert_string_equal(f->options.console, "on");
     assert_int_equal(parse(f, "--name", "n1", "--console", "off", NULL), STATUS_OK);
     assert_string_equal(f->options.console, "off");
-    assert_int_equal(parse(f, "--name", "n1", "--console", "no", NULL), STATUS_INVALID);
+    assert_int_equal(parse(f, "--name", "n1", "--console", "No", "--repair", "false", NULL),
+                     STATUS_OK);
+    assert_string_equal(f->options.console, "off");
+    assert_string_equal(f->options.repair, "off");
+    assert_int_equal(parse(f, "--name", "n1", "--repair", "true", NULL), STATUS_OK);
+    assert_string_equal(f->options.repair, "on");
+    assert_int_equal(parse(f, "--name", "n1", "--console", "never", NULL), STATUS_INVALID);
     assert_non_null(strstr(f->error.text, "is not on or off"));
 }
 

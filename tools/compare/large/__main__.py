@@ -8,7 +8,7 @@ from pathlib import Path
 
 from .cgroups import Group, Unavailable
 from .holdfast import Holdfast
-from .model import COLD_CLIENTS, Machine, Model
+from .model import COLD_CLIENTS, Job, Machine, Model
 from .postgres import Postgres
 from .programs import Failed
 from .table import Table, say
@@ -125,6 +125,31 @@ def compare_aged_sizes(model: Model, options: argparse.Namespace) -> None:
     print(AGING_NOTES)
 
 
+def finishing_figures(job: Job) -> dict[str, float]:
+    return {
+        "finishing a prepared restore, s": job.seconds,
+        "of which the node's start, s": job.start_seconds,
+        "its reads": job.reads,
+        "its writes": job.writes,
+        "its written MB": job.written_bytes / 1e6,
+        "its peak anonymous memory, MiB": job.peak_anonymous_bytes / 2**20,
+    }
+
+
+def compare_prepared_builds(model: Model, options: argparse.Namespace) -> None:
+    """Both finish the same copy from the same archive, which the earlier build has written."""
+    table, earlier = Table(), Path(options.earlier)
+    say("filling")
+    node = Holdfast(model, options.size, earlier=earlier)
+    with model.unlimited():
+        n_turns = node.prepare_and_continue(options.turns)
+    for column, build in [("Holdfast", model.build), ("earlier", earlier)] * model.rounds:
+        table.add(column, finishing_figures(node.finish_prepared(build)))
+    node.close()
+    table.show(["Holdfast", "earlier"], f"{node.state_bytes / 1e9:.1f} GB, {n_turns} turns")
+    print(PREPARED_NOTES)
+
+
 def compare_prepared_sizes(model: Model, options: argparse.Namespace) -> None:
     table = Table()
     for column, size_bytes in ("an eighth", options.size // 8), ("full size", options.size):
@@ -134,12 +159,7 @@ def compare_prepared_sizes(model: Model, options: argparse.Namespace) -> None:
             n_turns = node.prepare_and_continue(options.turns)
         table.add(column, {"state, GB": node.state_bytes / 1e9, "turns to replay": n_turns})
         for _ in range(model.rounds):
-            job = node.finish_prepared()
-            figures = {
-                "finishing a prepared restore, s": job.seconds,
-                "its peak anonymous memory, MiB": job.peak_anonymous_bytes / 2**20,
-            }
-            table.add(column, figures)
+            table.add(column, finishing_figures(node.finish_prepared()))
             table.add(column, {"whole restore, s": node.restore().seconds})
         node.close()
     table.show(["full size", "an eighth"])
@@ -200,7 +220,7 @@ def main() -> None:
         if "aging" in parts:
             compare_aged_sizes(model, options)
         if "prepared" in parts:
-            compare_prepared_sizes(model, options)
+            (compare_prepared_builds if options.earlier else compare_prepared_sizes)(model, options)
 
 
 signal.signal(signal.SIGTERM, signal.default_int_handler)

@@ -124,15 +124,23 @@ class Holdfast:
                 self._node.administer("archive", "now")
         return job
 
-    def restore(self) -> Job:
-        group, url = self._second, self._url
+    def restore(self, build: Path | None = None) -> Job:
+        build = build or self._build
+        group, other = self._second, Node(self._model, build, self.title, 2)
+        volume = self._model.machines[1].volume
         evict(self._node.directory)
+        before = volume.requests()
         with contextlib.ExitStack() as stack:
             with measured(group) as job:
-                run([self._build / "holdfast", "restore", url, *self._other.identity], group)
-                stack.enter_context(self._other.running(group, "--archive=none"))
+                run([build / "holdfast", "restore", self._url, *other.identity], group)
+                restored = time.monotonic()
+                stack.enter_context(other.running(group, "--archive=none"))
+                job.start_seconds = time.monotonic() - restored
+            after = volume.requests()
+            job.reads, job.writes = after.reads - before.reads, after.writes - before.writes
+            job.written_bytes = after.written_bytes - before.written_bytes
             self._check_copy()
-        shutil.rmtree(self._other.directory)
+        shutil.rmtree(other.directory)
         return job
 
     def prepare_and_continue(self, n_turns: int) -> int:
@@ -156,11 +164,11 @@ class Holdfast:
             shutil.rmtree(directory)
         return int(json.loads(report)["latency_ms"]["count"])
 
-    def finish_prepared(self) -> Job:
+    def finish_prepared(self, build: Path | None = None) -> Job:
         with self._model.unlimited():
             shutil.copytree(self._prepared, self._other.directory)
         evict(self._other.directory)
-        return self.restore()
+        return self.restore(build)
 
     def join(self) -> Job:
         flags = [f"--join=http://{self._node.address}", "--role=standby", "--archive=none"]

@@ -68,6 +68,11 @@ class Job:
 
     seconds: float = 0
     peak_anonymous_bytes: int = 0
+    # Only of a restore:
+    start_seconds: float = 0
+    reads: int = 0
+    writes: int = 0
+    written_bytes: int = 0
 
 
 @dataclasses.dataclass(frozen=True)

@@ -23,6 +23,7 @@ from ._errors import (
 from ._http import Request, TimeLimits, describe, is_untrusted
 from ._ids import new_id
 from ._operation import Operation, Options, given, with_query
+from ._replies import change_in, is_from_node
 from ._rows import Reply
 from ._settings import Endpoint
 from ._time import Backoff, has_passed, now
@@ -256,17 +257,23 @@ class Call(Attempts):
         skips_queue = operation.wait_ms > 0 or operation.is_urgent
         return Request(operation.method, target, headers, operation.body, skips_queue)
 
-    def reply_of(self, status: int, headers: Mapping[str, str], body: bytes) -> Reply:
-        content_type = headers.get("content-type", "")
+    def reply_of(
+        self, request: Request, status: int, headers: Mapping[str, str], body: bytes
+    ) -> Reply | Failure:
+        cause, value = None, None
         try:
-            # A web server in the wrong place answers every path with its start page.
-            if content_type.startswith("text/html") and self.path.startswith("/v1/"):
-                raise ValueError("it is HTML")
-            return Reply(status, headers, _decode(content_type, body))
+            value = _decode(headers.get("content-type", ""), body)
         except ValueError as error:
+            cause = error
+        if cause or not is_from_node(self.method, self.path, status, headers, value):
             self.may_be_executed = self.is_write
-            reason = f"the response from {self.endpoint} did not come from a Holdfast node"
-            raise self.error_of(Failure(reason, {"status": status})) from error
+            reason = f"the response {status} from {self.endpoint} did not come from a Holdfast node"
+            return Failure(reason, cause=cause)
+        is_create_only = request.headers.get("if-none-match") == "*"
+        if change := change_in(self.method, self.path, is_create_only, status, value):
+            self.may_be_executed = True
+            raise self.error_of(Failure(change, {"status": status}))
+        return Reply(status, headers, value)
 
     def _give_up(self, failure: Failure, lead: str) -> HoldfastError:
         return self.error_of(failure, OutcomeUnknown if self.may_be_executed else Unavailable, lead)

@@ -89,7 +89,8 @@ def schedule_path(id: str) -> str:
 
 def item_path(key: str) -> str:
     check.key(key, "key")
-    return f"items/{quote(key)}"
+    # Proxies merge repeated slashes, which would give another key.
+    return re.sub("(?<=/)/", "%2F", f"items/{quote(key)}")
 
 
 def get(path: str, options: Options) -> Operation:

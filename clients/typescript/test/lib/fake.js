@@ -32,7 +32,8 @@ async function respond(answer, aborted) {
   const body = pieces()
   return {
     status: answer.status,
-    headers: new Map(Object.entries({ 'content-type': isJson ? 'application/json' : 'text/plain', ...answer.headers })),
+    url: 'http://fake',
+    headers: new Map(Object.entries({ 'content-type': isJson ? 'application/json' : 'text/plain', ...(!answer.bare && { 'holdfast-revision': '0' }), ...answer.headers })),
     body: { getReader: () => ({ read: () => body.next() }) },
     async arrayBuffer() {
       const all = []

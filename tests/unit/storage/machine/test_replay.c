@@ -14,6 +14,7 @@
 
 #include "base/core/budget.h"
 #include "base/core/limits.h"
+#include "storage/kv/store_private.h"
 #include "storage/machine/replay.h"
 #include "tests/lib/storage/state.h"
 
@@ -48,6 +49,24 @@ uint64_t __wrap_usage_memory_limit_bytes(const char *root)
 {
     (void)root;
     return memory_bytes;
+}
+
+/* --- A file and a disk of any size --- */
+
+#define GIB (UINT64_C(1) << 30)
+
+static struct store_statistics sizes;
+
+enum status __wrap_store_statistics(struct store *store, struct store_statistics *statistics,
+                                    struct error *error);
+
+enum status __wrap_store_statistics(struct store *store, struct store_statistics *statistics,
+                                    struct error *error)
+{
+    (void)store;
+    (void)error;
+    *statistics = sizes;
+    return STATUS_OK;
 }
 
 /* --- The fixture --- */
@@ -214,6 +233,34 @@ static void little_memory_flushes_earlier(void **state)
     assert_int_equal(end(f).applied_index, f->from->index - 1);
 }
 
+static void appending_ends_when_the_file_has_grown_or_the_disk_is_low(void **state)
+{
+    static const struct {
+        uint64_t first_bytes, file_bytes, free_bytes, spare_bytes;
+        bool appends;
+    } cases[] = {
+        {GIB, 2 * GIB, 2 * GIB, 0, true},        {GIB, 2 * GIB + 1, 2 * GIB, 0, false},
+        {8 * GIB, 12 * GIB, 2 * GIB, 0, true},   {8 * GIB, 12 * GIB + 1, 2 * GIB, 0, false},
+        {GIB, GIB, 2 * GIB - 1, 0, false},       {GIB, GIB, 3 * GIB - 1, GIB, false},
+        {GIB, GIB, UINT64_MAX, 0, false},        {50 * GIB, 50 * GIB + 1, 2 * GIB, 0, false},
+    };
+    struct fixture *f = *state;
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        sizes = (struct store_statistics){.file_bytes = cases[i].first_bytes,
+                                          .map_size_bytes = 100 * GIB,
+                                          .free_disk_bytes = cases[i].free_bytes};
+        begin(f, REPLAY_ARCHIVE);
+        assert_int_equal(replay_append(f->replay, cases[i].spare_bytes, &f->error), STATUS_OK);
+        sizes.file_bytes = cases[i].file_bytes;
+        assert_int_equal(go_on(f, 10), STATUS_OK);
+        assert_int_equal(replay_flush(f->replay, &f->error), STATUS_OK);
+        assert_int_equal(f->to->store->holder != NULL, cases[i].appends);
+        assert_equal(f);
+        (void)end(f);
+    }
+}
+
 static void an_entry_that_is_damaged_is_told(void **state)
 {
     struct fixture *f = *state;
@@ -269,6 +316,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_was_not_flushed_is_lost, setup, teardown),
         cmocka_unit_test_setup_teardown(much_is_flushed_in_between, setup, teardown),
         cmocka_unit_test_setup_teardown(little_memory_flushes_earlier, setup, teardown),
+        cmocka_unit_test_setup_teardown(appending_ends_when_the_file_has_grown_or_the_disk_is_low,
+                                        setup, teardown),
         cmocka_unit_test_setup_teardown(an_entry_that_is_damaged_is_told, setup, teardown),
         cmocka_unit_test_setup_teardown(a_flush_that_fails_is_told, setup, teardown),
         cmocka_unit_test_setup_teardown(a_flush_at_the_end_that_fails_is_told, setup, teardown),

@@ -38,7 +38,8 @@ async def _attempt(state: Call, operation: Operation) -> Reply | Failure:
         if isinstance(error, FAILURES):
             return failure
         raise
-    return state.note_response(status, headers, body) or state.reply_of(status, headers, body)
+    refusal = state.note_response(status, headers, body)
+    return refusal or state.reply_of(request, status, headers, body)
 
 
 async def _attempts(

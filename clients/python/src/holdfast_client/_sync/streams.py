@@ -50,9 +50,11 @@ def batches(cluster: Cluster, path: str, kinds: Mapping[str, type]) -> Generator
     """Yields the frames that have arrived together, and None when a connection has ended."""
     attempts = Attempts(cluster, read(path))
     last_id = None
+    knows_query = True  # Nodes of release 0.2.0 take only the header, which a proxy may remove.
     while True:
         headers = {"accept": "text/event-stream"} | ({"last-event-id": last_id} if last_id else {})
-        request = Request("GET", target_of(cluster, path), headers, waits=True)
+        resumed = with_query(path, {"lastEventId": last_id}) if knows_query and last_id else path
+        request = Request("GET", target_of(cluster, resumed), headers, waits=True)
         has_lasted = False
         with closing(Exchange(cluster)) as exchange:
             if (failure := _open(attempts, exchange, request)) is None:
@@ -66,6 +68,9 @@ def batches(cluster: Cluster, path: str, kinds: Mapping[str, type]) -> Generator
                 failure = Failure(f"{attempts.endpoint}: {frames}")
                 yield None
 
+        if failure.problem.get("status") == 400 and resumed != path:
+            knows_query = False
+            continue
         if isinstance(failure.cause, InvalidArgument):
             raise failure.cause
         if attempts.should_refresh_token(failure):

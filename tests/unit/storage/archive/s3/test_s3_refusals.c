@@ -17,6 +17,15 @@
 
 /* --- What does not pass --- */
 
+static void cold_storage_is_a_problem_of_one_object(void **state)
+{
+    struct s3_fixture *f = *state;
+
+    S3_PLAN(f, {S3_SAY, 403, NULL, S3_ERROR("InvalidObjectState")});
+    assert_int_equal(s3_fixture_get(f, "x"), STATUS_CORRUPT);
+    s3_fixture_assert_told(f, "cold storage");
+}
+
 static void a_redirect_tells_the_right_place_and_is_not_followed(void **state)
 {
     struct s3_fixture *f = *state;
@@ -323,6 +332,7 @@ static void the_region_is_from_the_url_or_the_environment(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        S3_TEST(cold_storage_is_a_problem_of_one_object),
         S3_TEST(a_redirect_tells_the_right_place_and_is_not_followed),
         S3_TEST(a_clock_that_is_wrong_is_set_by_the_server),
         S3_TEST(a_clock_that_is_wrong_is_noticed_without_words),

@@ -1,0 +1,48 @@
+"""Whether a 2xx response is a node's answer to this request.
+
+A balancer can send one by itself, and a proxy can change the request.
+"""
+
+import re
+from collections.abc import Mapping
+from typing import Any
+from urllib.parse import unquote
+
+# Each JSON response below /v1/namespaces has one of these members.
+MEMBERS = {"revision", "items", "results", "tasks", "epoch", "last_seq", "seq", "parts", "more"}
+MEMBERS |= {"deleted", "next_batch"}
+ITEM = re.compile(r"/v1/namespaces/[^/]+/items/(.+)")
+CREATABLE = re.compile(r"/v1/namespaces/[^/]+/(items|sessions|schedules)/")
+WITHOUT_BODY = re.compile(r"DELETE |POST .*/(touch|release)$|POST /v1/namespaces/[^/]+/items/")
+
+
+def is_from_node(
+    method: str, path: str, status: int, headers: Mapping[str, str], body: Any
+) -> bool:
+    """Proxies may remove the `Holdfast-*` headers, so the decoded body can decide too."""
+    content_type = headers.get("content-type", "")
+    if content_type.startswith("text/html"):  # A web server answers every path with its page.
+        return not path.startswith("/v1/")
+    if "holdfast-revision" in headers or method == "HEAD" or not path.startswith("/v1/namespaces/"):
+        return True
+    if method == "GET" and ITEM.match(path):
+        return bool(re.fullmatch(r'(W/)?"\d+(-\w+)?"', headers.get("etag", "")))
+    if body is None:
+        return status == 204 and bool(WITHOUT_BODY.match(f"{method} {path}"))
+    if method == "GET" and path.endswith("/export"):
+        return not content_type.startswith("text/")
+    return isinstance(body, dict) and not MEMBERS.isdisjoint(body)
+
+
+def change_in(method: str, path: str, is_create_only: bool, status: int, body: Any) -> str | None:
+    """What a proxy has changed in a request that the node has executed, if that shows."""
+    if method == "PUT" and is_create_only and status == 200 and CREATABLE.match(path):
+        return (
+            "the write has replaced what existed, because a proxy has removed its header "
+            "If-None-Match"
+        )
+    if method != "GET" and isinstance(body, dict) and (asked := ITEM.match(path)):
+        key = body.get("key")
+        if isinstance(key, str) and key != unquote(asked[1]):
+            return f"the node has written the key {key!r}, because a proxy has changed the path"
+    return None

@@ -1,0 +1,10 @@
+/* holdfast namespace export --from: an export from an archive or a snapshot, without a cluster. */
+#ifndef HOLDFAST_TOOLS_EXPORT_OFFLINE_H
+#define HOLDFAST_TOOLS_EXPORT_OFFLINE_H
+
+#include "tools/cli/cli_save.h"
+
+/* For cli_save.produce. Nothing stays in the work directory. */
+enum cli_exit export_offline_produce(struct cli *cli, struct cli_save *save, bool compresses);
+
+#endif
