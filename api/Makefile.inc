@@ -95,6 +95,12 @@ libapi_a_SOURCES = \
 	api/render/render_tokens.c api/render/render_tokens.h \
 	api/render/render_waiting.c api/render/render_waiting.h \
 	api/render/write_render.c api/render/write_render.h \
+	api/search/filter.c api/search/filter.h \
+	api/search/handlers.h \
+	api/search/query.c api/search/query.h \
+	api/search/ranking.c api/search/ranking.h \
+	api/search/searches.c \
+	api/search/vector.c api/search/vector.h \
 	api/server/client_socket.c api/server/client_socket.h \
 	api/server/connection.c api/server/connection.h \
 	api/server/connection_output.c \
@@ -207,6 +213,9 @@ console_files = \
 api/server/console_files.$(OBJEXT): $(console_files)
 # In its depend mode, ccache does not see the files of .incbin, and would return an object with the old ones.
 api/server/console_files.$(OBJEXT) api/server/openapi.$(OBJEXT): export CCACHE_DISABLE = 1
+
+# GCC vectorizes the sums of this file only at this level.
+api/search/vector.$(OBJEXT): override CFLAGS += -O3
 EXTRA_DIST += $(console_files) api/console/README.md api/console/tsconfig.json api/console/types.d.ts
 
 if LLHTTP_FROM_SOURCES
@@ -277,6 +286,7 @@ unit_tests += \
 	tests/unit/api/keys/test_user_tokens \
 	tests/unit/api/metrics/test_metrics_page \
 	tests/unit/api/render/test_render \
+	tests/unit/api/search/test_searches \
 	tests/unit/api/server/test_console \
 	tests/unit/api/server/test_listener \
 	tests/unit/api/server/test_openapi \
@@ -410,6 +420,7 @@ tests_unit_api_workers_test_attempts_api_SOURCES = \
 tests_unit_api_workers_test_steps_api_SOURCES = tests/unit/api/workers/test_steps_api.c $(FAKE_NODE)
 tests_unit_api_workers_test_computed_input_api_SOURCES = \
 	tests/unit/api/workers/test_computed_input_api.c $(FAKE_NODE)
+tests_unit_api_search_test_searches_SOURCES = tests/unit/api/search/test_searches.c $(FAKE_NODE)
 tests_unit_api_data_test_cold_history_SOURCES = \
 	tests/unit/api/data/test_cold_history.c $(FAKE_NODE)
 tests_unit_api_data_test_conditions_api_SOURCES = \

@@ -29,6 +29,7 @@ client_tests = \
 	clients/typescript/test/hooks.test.js \
 	clients/typescript/test/lock.test.js \
 	clients/typescript/test/proxies.test.js \
+	clients/typescript/test/search.test.js \
 	clients/typescript/test/step-replay.test.js \
 	clients/typescript/test/step-vectors.test.js \
 	clients/typescript/test/steps.test.js \
@@ -60,6 +61,7 @@ clients_tests = \
 	clients/python/tests/full/test_pydantic_ai_conformance.py \
 	clients/python/tests/full/test_pydantic_ai_once.py \
 	clients/python/tests/full/test_recipes.py \
+	clients/python/tests/full/test_search.py \
 	clients/python/tests/full/test_step_property.py \
 	clients/python/tests/full/test_steps.py \
 	clients/python/tests/full/test_versions.py \
@@ -74,6 +76,7 @@ clients_tests = \
 	clients/typescript/test/full/ai.test.js \
 	clients/typescript/test/full/busy-worker.test.js \
 	clients/typescript/test/full/answers.test.js \
+	clients/typescript/test/full/chat-search.test.js \
 	clients/typescript/test/full/children.test.js \
 	clients/typescript/test/full/copilotkit.test.js \
 	clients/typescript/test/full/example.test.js \
@@ -82,6 +85,7 @@ clients_tests = \
 	clients/typescript/test/full/integration-types.test.js \
 	clients/typescript/test/full/langgraph-model.test.js \
 	clients/typescript/test/full/langgraph-postgres.test.js \
+	clients/typescript/test/full/langgraph-search.test.js \
 	clients/typescript/test/full/langgraph-store.test.js \
 	clients/typescript/test/full/langgraph-validation.test.js \
 	clients/typescript/test/full/langgraph.test.js \

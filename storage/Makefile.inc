@@ -106,6 +106,7 @@ libstorage_a_SOURCES = \
 	storage/json/document.c storage/json/document.h \
 	storage/json/jsontext.c storage/json/jsontext.h \
 	storage/json/jsontext_token.c \
+	storage/json/jsonwalk.c storage/json/jsonwalk.h \
 	storage/json/outline.c storage/json/outline.h \
 	storage/json/patch.c storage/json/patch.h \
 	storage/json/rewrite.c storage/json/rewrite.h \

@@ -498,6 +498,7 @@ fuzz_targets = \
 	tests/fuzz/fuzz_postgres_url \
 	tests/fuzz/fuzz_reports \
 	tests/fuzz/fuzz_s3 \
+	tests/fuzz/fuzz_search \
 	tests/fuzz/fuzz_segments \
 	tests/fuzz/fuzz_sentry \
 	tests/fuzz/fuzz_traceparent \

@@ -33,6 +33,7 @@
     X(SESSION_CLOSED, "session-closed", 409, "The session is closed")                              \
     X(SESSION_FULL, "session-full", 409, "The session's log is full")                              \
     X(NOT_JSON, "not-json", 409, "The item's value has the wrong type")                            \
+    X(INVALID_VECTOR, "invalid-vector", 409, "An item has an invalid vector")                      \
     X(PROTECTED, "protected", 409, "The resource is protected from deletion")                      \
     X(MEMBER_REFUSED, "member-refused", 409, "The membership change was rejected")                 \
     X(IMPORT_CONFLICT, "import-conflict", 409,                                                     \

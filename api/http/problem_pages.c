@@ -49,6 +49,10 @@ static const char *const pages[PROBLEMS] = {
         "The number of parts in the draft differs from the request's \"from\"; \"parts\" is the "
         "actual number. Nothing was added. Continue from that part. If the draft has more parts "
         "than you sent, another client is writing to it: start over with \"from\" 0, or stop.",
+    [PROBLEM_INVALID_VECTOR] =
+        "The search has found an item whose vector it cannot compare with the query. \"key\" names "
+        "the item, and \"detail\" gives the reason. Correct or delete the item, or search with "
+        "\"skip_invalid\" to omit such items.",
     [PROBLEM_OWNED] = "Another live instance owns the session. \"holder\" and \"address\" identify "
                       "it: send the client there. If that address does not respond, claim the "
                       "session again and pass \"epoch\" as \"takeover\".",

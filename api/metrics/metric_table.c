@@ -24,7 +24,8 @@ const struct metric metric_table[] = {
      .labels = "route, method",
      .help =
          "Time from the last byte of a request to its response, by route and method. Long polls, "
-         "streams and snapshots are counted in holdfast_http_requests_total, but not timed."},
+         "streams, searches and snapshots are counted in holdfast_http_requests_total, but not "
+         "timed."},
     {"holdfast_certificate_expiry_seconds", "gauge", METRIC_CERTIFICATE, VALUE(certificate_left_s),
      .help = "Time until the certificate in --tls-cert expires; negative if it has expired. Only "
              "with --tls-cert."},
@@ -41,6 +42,10 @@ const struct metric metric_table[] = {
      .help = "Bytes received from clients."},
     {"holdfast_http_sent_bytes_total", "counter", METRIC_SERVER, VALUE(bytes_sent),
      .help = "Bytes sent to clients."},
+    {"holdfast_search_items_total", "counter", METRIC_SERVER, VALUE(search_items),
+     .help = "Items that searches have scanned."},
+    {"holdfast_search_seconds_total", "counter", METRIC_SERVER, FROM_NS(search_ns),
+     .help = "Time that the api threads have spent scanning for searches."},
     {"holdfast_issuer_keys_failing", "gauge", METRIC_SERVER, VALUE(failing_issuers),
      .help = "Issuers whose keys_url this node could not fetch at its last attempt."},
 

@@ -37,6 +37,7 @@ struct metric_values {
     struct buffer requests, durations, build_info;
     uint64_t connections, connections_limit, connections_total, streams;
     uint64_t bytes_received, bytes_sent, failing_issuers, started_ms;
+    uint64_t search_items, search_ns;
     int64_t certificate_left_s;
     /* Set by metric_values_read(): */
     uint64_t processor_ns, memory_bytes, memory_limit_bytes, sentry_sent, sentry_dropped;

@@ -44,6 +44,8 @@ struct metrics {
     counter streams;
     counter bytes_received;
     counter bytes_sent;
+    counter search_items;
+    counter search_ns;
     struct series series[]; /* By route and method. */
 };
 
@@ -128,6 +130,12 @@ void metrics_bytes_received(struct metrics *metrics, uint64_t bytes)
 void metrics_bytes_sent(struct metrics *metrics, uint64_t bytes)
 {
     add(&metrics->bytes_sent, bytes);
+}
+
+void metrics_search(struct metrics *metrics, uint64_t n_items, uint64_t nanoseconds)
+{
+    add(&metrics->search_items, n_items);
+    add(&metrics->search_ns, nanoseconds);
 }
 
 /* --- The text
@@ -227,6 +235,8 @@ void metrics_write(const struct metrics_sources *sources, struct buffer *text)
         .streams = sum(sources, offsetof(struct metrics, streams)),
         .bytes_received = sum(sources, offsetof(struct metrics, bytes_received)),
         .bytes_sent = sum(sources, offsetof(struct metrics, bytes_sent)),
+        .search_items = sum(sources, offsetof(struct metrics, search_items)),
+        .search_ns = sum(sources, offsetof(struct metrics, search_ns)),
         .connections_limit = sources->connections_limit,
         .failing_issuers = sources->failing_issuers,
         .started_ms = sources->started_ms,

@@ -27,6 +27,8 @@ void metrics_connection(struct metrics *metrics, int change);
 void metrics_stream(struct metrics *metrics, int change);
 void metrics_bytes_received(struct metrics *metrics, uint64_t bytes);
 void metrics_bytes_sent(struct metrics *metrics, uint64_t bytes);
+/* A search has scanned so many items in this time. */
+void metrics_search(struct metrics *metrics, uint64_t n_items, uint64_t nanoseconds);
 
 struct metrics_sources {
     struct metrics *const *threads; /* Made for the same table. */

@@ -4,6 +4,7 @@
 #include "api/activity/handlers.h"
 #include "api/admin/handlers.h"
 #include "api/data/handlers.h"
+#include "api/search/handlers.h"
 #include "api/server/handlers.h"
 #include "api/streams/handlers.h"
 #include "api/workers/handlers.h"
@@ -59,6 +60,7 @@ const struct route routes[] = {
     {.pattern = NS "/tasks/{t}/cancel", .post = {task_cancel, RIGHT_WRITE}},
     {.pattern = NS "/tasks/{t}/retry", .post = {task_retry, RIGHT_WRITE}},
     {.pattern = NS "/transactions", .post = {transactions_post, RIGHT_READ}, .in_part = true},
+    {.pattern = NS "/search/items", .post = {search_items, RIGHT_READ}, .in_part = true},
     {.pattern = NS "/changes", .get = {change_feed, RIGHT_READ}, .in_part = true},
     {.pattern = NS "/schedules", .get = {schedules_list, RIGHT_READ}},
     {.pattern = NS "/schedules/{id}",

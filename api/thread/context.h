@@ -17,6 +17,7 @@
 struct certificates;
 struct reads;
 struct route;
+struct searches;
 struct writes;
 struct metrics;
 struct polls;
@@ -43,6 +44,7 @@ struct api_thread {
     struct reads *reads;      /* Linearizable rounds and waits (reads.h). */
     struct writes *writes;    /* Submissions and their time-outs (write.h). */
     struct polls *polls;      /* Instances that wait for tasks (polls.h). */
+    struct searches *searches; /* Private to searches.c; NULL: none is running. */
     struct watches *watches;  /* Streams, feeds and waiting requests (watches.h). */
     struct issuer_origins *issuer_origins; /* NULL: none, in tests. */
     struct key_refresher *key_refresher;   /* Shared. NULL: none, in tests. */

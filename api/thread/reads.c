@@ -298,6 +298,15 @@ static void wait_for_time(struct reads *reads, struct read *read, uint64_t time_
     wait_visible(round);
 }
 
+void reads_again(struct request *request, reads_serve_cb serve, uint64_t now_ms,
+                 uint64_t awaited_ms)
+{
+    struct read *read = new_read(request->thread->reads, request, serve);
+
+    read->time_ms = now_ms;
+    wait_for_time(request->thread->reads, read, awaited_ms);
+}
+
 void reads_flush(struct reads *reads)
 {
     struct round *round = reads->collecting;

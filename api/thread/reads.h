@@ -29,6 +29,11 @@ void reads_linearizable(struct request *request, reads_serve_cb serve);
 /* The same when this node has @min_revision. @serve may run before this returns. */
 void reads_stale(struct request *request, uint64_t min_revision, reads_serve_cb serve);
 
+/* For a read that looked at the state later, with @now_ms of its first view, and found @awaited_ms
+ * set there: call @serve again when the state has that time. No view may be open. */
+void reads_again(struct request *request, reads_serve_cb serve, uint64_t now_ms,
+                 uint64_t awaited_ms);
+
 /* A look at the local state as it is, within one call: NULL if it cannot be opened. May be used
  * while reads are served. */
 struct view *reads_view_begin(struct reads *reads);

@@ -287,6 +287,23 @@ enum status cursor_seek_before(struct cursor *cursor, struct slice key, struct s
     return status == STATUS_OK ? take(cursor, found, payload) : status;
 }
 
+void cursor_prefetch(struct cursor *cursor, struct slice key, unsigned most, size_t most_bytes)
+{
+    const struct layer *file = &cursor->layers[LAYER_LMDB];
+    size_t bytes = 0;
+    enum status status; /* The read that follows meets the same error. */
+
+    cursor->direction = FORWARD;
+    status = place_lmdb(cursor, key, true);
+    for (; status == STATUS_OK && file->stands && !is_past_limit(cursor, file->key) && most > 0 &&
+           bytes < most_bytes; most--) {
+        prefetch_bytes(cursor->txn->store, file->bytes);
+        bytes += file->bytes.size;
+        status = move_lmdb(cursor, MDB_NEXT);
+    }
+    cursor->direction = NOWHERE;
+}
+
 static enum status step(struct cursor *cursor, enum direction direction, struct slice *found,
                         struct slice *payload)
 {

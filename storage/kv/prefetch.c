@@ -94,6 +94,17 @@ void prefetch_access(struct prefetch *prefetch, const struct store *store, struc
     }
 }
 
+void prefetch_bytes(const struct store *store, struct slice bytes)
+{
+    const struct read_ahead *file = &store->read_ahead;
+    const size_t offset = (uintptr_t)bytes.data - (uintptr_t)file->map;
+
+    if (file->is_off && offset < file->size) {
+        request(file, offset / file->page_bytes,
+                (offset + bytes.size + file->page_bytes - 1) / file->page_bytes);
+    }
+}
+
 /* --- Dropping --- */
 
 /* The lowest run that has unused prefetched pages at or after @page; NULL if there is none. */

@@ -36,6 +36,9 @@ struct prefetch {
  * file fits in memory. */
 void prefetch_access(struct prefetch *prefetch, const struct store *store, struct slice bytes);
 
+/* As prefetch_access(), but only for @bytes themselves, and also for a single page. */
+void prefetch_bytes(const struct store *store, struct slice bytes);
+
 /* A walk has passed @size_bytes of records. After each PREFETCH_DROP_BYTES, drop all cached pages
  * of
  * @store except those prefetched for the walk. */

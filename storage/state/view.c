@@ -256,6 +256,20 @@ enum status view_items(struct view *view, uint64_t namespace_id, struct slice pr
     return view_items_between(view, namespace_id, &range, order, position, cb, data);
 }
 
+void view_prefetch_items(struct view *view, uint64_t namespace_id, struct slice prefix,
+                         struct slice position, unsigned most, size_t most_bytes)
+{
+    const struct key start = key_item(namespace_id, prefix);
+    struct cursor *cursor;
+
+    if (cursor_open(view->txn, &cursor) == STATUS_OK) {
+        cursor_limit(cursor, key_slice(&start));
+        cursor_prefetch(cursor, position.size > 1 ? slice_from(position, 1) : key_slice(&start),
+                        most, most_bytes);
+        cursor_close(cursor);
+    }
+}
+
 struct namespace_walk {
     namespace_row_cb cb;
     void *data;

@@ -57,6 +57,11 @@ MUST_USE enum status view_items(struct view *view, uint64_t namespace_id, struct
                                 enum list_order order, struct buffer *position, item_row_cb cb,
                                 void *data);
 
+/* A hint, as cursor_prefetch(), for the view_items() in ascending order that follows. @position is
+ * empty, or comes from such a call. */
+void view_prefetch_items(struct view *view, uint64_t namespace_id, struct slice prefix,
+                         struct slice position, unsigned most, size_t most_bytes);
+
 /* Items whose keys begin with @prefix and are between two others, without these; empty: no bound.
  */
 struct item_range {

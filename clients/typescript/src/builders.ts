@@ -75,7 +75,10 @@ export function pathOf(collection: string, id: SessionId): string {
 export function itemPath(key: string): string {
   is.key(key, 'key')
   // Proxies merge repeated slashes, which would give another key.
-  return `items/${key.split('/').map(encodeURIComponent).join('/')}`.replace(/\/(\/+)/g, (_, more: string) => `/${'%2F'.repeat(more.length)}`)
+  return `items/${key.split('/').map(encodeURIComponent).join('/')}`.replace(
+    /\/(\/+)/g,
+    (_, more: string) => `/${'%2F'.repeat(more.length)}`,
+  )
 }
 
 /** `reads` and `writes` are the options that the caller has besides those of the operation. */

@@ -7,8 +7,10 @@ import { unlessAbsent } from './errors.js'
 import { LIST, List, type ListOptions } from './list.js'
 import { withQuery, write } from './operation.js'
 import type { CallOptions, Conditions, ItemRow, ReadOptions, WriteOptions } from './types.js'
+import { numbersOf, type Vector } from './vectors.js'
 
 const MOST_KEYS = 500
+const SEARCH_MS = 5000
 
 export interface Item<Value = unknown> {
   key: string
@@ -26,6 +28,46 @@ export interface ItemFilters extends ListOptions {
   /** Adds the `value` to each row. */
   values?: boolean
 }
+
+export interface ItemSearch extends ReadOptions {
+  prefix: string
+  /** The top-level member of each value that holds its vector. */
+  field: string
+  vector: Vector
+  filter?: object
+  /** From 1 to 500; 10 by default. */
+  limit?: number
+  /** False omits the values. */
+  values?: boolean
+  /** Counts items with invalid vectors as `skipped`, instead of failing. */
+  skip_invalid?: boolean
+}
+
+/** `score` is the cosine similarity, from -1 to 1. */
+export type FoundItem<Value = unknown> = ItemRow<Value> & { score: number }
+
+export interface FoundItems<Value = unknown> {
+  /** The nearest comes first. */
+  items: FoundItem<Value>[]
+  /** All items below the prefix. */
+  scanned: number
+  /** Items that pass the filter, but have no usable vector. */
+  skipped: number
+}
+
+const checkSearch = is.object(
+  {
+    prefix: is.text,
+    field: is.text,
+    vector: numbersOf,
+    filter: is.jsonObject,
+    limit: is.integer(1, 500),
+    values: is.boolean,
+    skip_invalid: is.boolean,
+    ...is.READ,
+  },
+  ['prefix', 'field', 'vector'],
+)
 
 const checkFilters = is.object({ prefix: is.text, after: is.text, before: is.text, values: is.boolean, ...LIST })
 
@@ -105,6 +147,16 @@ export class Items {
   /** Adds to a counter, which begins at 0, and returns its new value. */
   async add(key: string, amount: number, options: ItemOptions & WriteOptions = {}): Promise<number> {
     return (await bodyOf<{ value: number }>(this.#scope, build.addToItem(key, amount, options), options)).value
+  }
+
+  /** The items below a prefix whose vectors are nearest to `vector`. */
+  async search<Value = unknown>(search: ItemSearch): Promise<FoundItems<Value>> {
+    checkSearch(search, 'search')
+    const { prefix, field, vector, filter, limit, values, skip_invalid, ...options } = search
+    // Dropping an undefined member would make it match everything.
+    const pattern: unknown = filter && JSON.parse(JSON.stringify(filter, (_, member: unknown) => member ?? null))
+    const body = { prefix, field, vector: Array.from(vector), filter: pattern, limit, values, skip_invalid }
+    return bodyOf(this.#scope, { ...write('POST', 'search/items', body), kind: 'read', wait_ms: SEARCH_MS }, options)
   }
 
   /** In the byte order of the keys. */

@@ -14,7 +14,8 @@ export function isFromNode(method: string, path: string, response: HttpResponse,
   if (response.header('holdfast-revision') || method === 'HEAD' || !path.startsWith('/v1/namespaces/')) return true
   if (method === 'GET' && ITEM.test(path) && /^(W\/)?"\d+(-\w+)?"$/.test(response.header('etag') ?? '')) return true
   const body = decoded()
-  if (response.isMock && body !== undefined) return !response.header('content-type')?.startsWith('text/') || isJson(body)
+  if (response.isMock && body !== undefined)
+    return !response.header('content-type')?.startsWith('text/') || isJson(body)
   if (body === undefined) return (response.isMock || response.status === 204) && WITHOUT_BODY.test(`${method} ${path}`)
   if (method === 'GET' && path.endsWith('/export')) return !response.header('content-type')?.startsWith('text/')
   return !(method === 'GET' && ITEM.test(path)) && MEMBERS.some((member) => member in Object(body))
@@ -24,9 +25,19 @@ export function isFromNode(method: string, path: string, response: HttpResponse,
 const isJson = (text: unknown): boolean => /^\s*[[{"\d]/.test(text as string)
 
 /** What a proxy has changed in a request that the node has executed; undefined if nothing shows. */
-export function changeIn(request: HttpRequest, path: string, response: HttpResponse, body: unknown): string | undefined {
+export function changeIn(
+  request: HttpRequest,
+  path: string,
+  response: HttpResponse,
+  body: unknown,
+): string | undefined {
   if (response.isMock || request.method === 'GET') return undefined
-  if (request.method === 'PUT' && request.headers['if-none-match'] === '*' && response.status === 200 && CREATABLE.test(path))
+  if (
+    request.method === 'PUT' &&
+    request.headers['if-none-match'] === '*' &&
+    response.status === 200 &&
+    CREATABLE.test(path)
+  )
     return 'the write has replaced what existed, because a proxy has removed its header If-None-Match'
   const [, asked] = ITEM.exec(path) ?? []
   const { key } = Object(body) as { key?: unknown }

@@ -405,6 +405,24 @@ export interface components {
             /** @description Wait this long instead of the backoff. */
             delay_ms?: number | null;
         };
+        FoundItem: {
+            key: string;
+            revision: number;
+            content_type: string;
+            size_bytes: number;
+            user_id: string | null;
+            ttl_ms: number | null;
+            /** Format: date-time */
+            created_at: string;
+            /** Format: date-time */
+            updated_at: string;
+            /** Format: date-time */
+            expires_at: string | null;
+            /** @description The JSON value, if requested. */
+            value?: unknown;
+            /** @description The cosine similarity. */
+            score: number;
+        };
         FullBackup: {
             id: string;
             repository: string;
@@ -897,6 +915,8 @@ export interface components {
             line?: number;
             /** @description With erased-since: how many erasures the import would undo. */
             erasures?: number;
+            /** @description The item with the invalid vector. */
+            key?: string;
         };
         ProblemType: {
             type: string;
@@ -1194,6 +1214,29 @@ export interface components {
             retention_ms?: number | null;
             /** @description The maximum delay between attempts. Must be at least backoff_ms. */
             max_backoff_ms?: number | null;
+        };
+        SearchItemsRequest: {
+            prefix: string;
+            /** @description The top-level member of each value that holds its vector. */
+            field: string;
+            vector: number[];
+            filter?: components["schemas"]["JsonObject"];
+            /** @default 10 */
+            limit: number;
+            /** @default true */
+            values: boolean;
+            /**
+             * @description Count items with invalid vectors as skipped, instead of failing.
+             * @default false
+             */
+            skip_invalid: boolean;
+        };
+        SearchItemsResult: {
+            items: components["schemas"]["FoundItem"][];
+            /** @description All items below the prefix. */
+            scanned: number;
+            /** @description Items that pass the filter, but have no usable vector. */
+            skipped: number;
         };
         /** @description A session with its state. */
         Session: components["schemas"]["SessionRow"] & {

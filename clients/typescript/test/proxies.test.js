@@ -69,7 +69,9 @@ for (const [type, body] of [
   ['text/plain', ''],
 ])
   test(`a balancer's own ${body || 'empty response'} is no result`, async (t) => {
-    const { cli, hf } = await behind(t, { answer: (outgoing) => outgoing.writeHead(200, { 'content-type': type }).end(body) })
+    const { cli, hf } = await behind(t, {
+      answer: (outgoing) => outgoing.writeHead(200, { 'content-type': type }).end(body),
+    })
     const foreign = /did not come from a Holdfast node/
     const soon = { deadline_ms: 1500 }
     await Promise.all([
@@ -110,12 +112,22 @@ test('everything works behind a proxy that removes unknown response headers', as
   const { id } = await hf.tasks.create({ agent_id: 'plain' })
   assert.equal((await hf.tasks.wait(id)).result, 1)
   await worker.close()
-  for (const words of ['check', 'status', 'list', 'get plain/bytes', 'session list', 'namespace list', 'agent list', 'task list'])
+  for (const words of [
+    'check',
+    'status',
+    'list',
+    'get plain/bytes',
+    'session list',
+    'namespace list',
+    'agent list',
+    'task list',
+  ])
     assert.equal((await cli(...words.split(' '))).ok, true, words)
 })
 
 test('a replaced fetch needs no headers', async () => {
-  const fetch = async (_, { method }) => new Response(method === 'GET' ? '{"a":1}' : '{}', { headers: { 'content-type': 'application/json' } })
+  const fetch = async (_, { method }) =>
+    new Response(method === 'GET' ? '{"a":1}' : '{}', { headers: { 'content-type': 'application/json' } })
   const hf = new Holdfast({ endpoints: ['127.0.0.1:1'], fetch })
   await hf.items.put('k', 1, { if_none_match: '*' })
   assert.deepEqual((await hf.items.get('k')).value, { a: 1 })

@@ -2,11 +2,11 @@
 # For tools/bench-compare: a PostgreSQL server.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
-# A program of the newest PostgreSQL, not as root, which it refuses.
+# A program in $postgres_bin or of the newest PostgreSQL, not as root, which it refuses.
 postgres_program() {
     local name=$1 bin
     shift
-    bin=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1)
+    bin=${postgres_bin:-$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1)}
     if [ "$(id -u)" = 0 ]; then
         exec setpriv --reuid=postgres --regid=postgres --clear-groups "$bin/$name" "$@"
     fi

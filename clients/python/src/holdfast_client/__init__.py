@@ -34,6 +34,8 @@ from ._rows import (
     Draft,
     Event,
     FailureGroup,
+    FoundItem,
+    FoundItems,
     Instance,
     Item,
     ItemRow,
@@ -61,6 +63,7 @@ from ._rows import (
 )
 from ._sync.rows import Rows
 from ._sync.transaction import Transaction
+from ._vectors import encode_vector
 from ._version import __version__ as __version__
 from ._worker import Worker
 
@@ -85,6 +88,8 @@ __all__ = [
     "Fail",
     "FailureGroup",
     "Fenced",
+    "FoundItem",
+    "FoundItems",
     "Holdfast",
     "HoldfastError",
     "Instance",
@@ -134,6 +139,7 @@ __all__ = [
     "Waiting",
     "WaitingGroup",
     "Worker",
+    "encode_vector",
     "new_id",
     "safe_id",
 ]

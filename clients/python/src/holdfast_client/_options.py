@@ -181,6 +181,13 @@ class ItemFilters(ListOptions, total=False):
     values: bool | None
 
 
+class ItemSearch(ReadOptions, total=False):
+    filter: Mapping[str, Any] | None
+    limit: int | None
+    values: bool | None
+    skip_invalid: bool | None
+
+
 class SessionFilters(ListOptions, total=False):
     agent_id: str | None
     user_id: str | None

@@ -53,6 +53,22 @@ class ItemRow(Item):
 
 
 @dataclass(frozen=True)
+class FoundItem(ItemRow):
+    score: float
+    """The cosine similarity, from -1 to 1."""
+
+
+@dataclass(frozen=True)
+class FoundItems:
+    items: list[FoundItem]
+    """The nearest comes first."""
+    scanned: int
+    """All items below the prefix."""
+    skipped: int
+    """Items that pass the filter, but have no usable vector."""
+
+
+@dataclass(frozen=True)
 class SessionOwner:
     holder: str
     address: str | None

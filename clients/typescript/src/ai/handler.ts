@@ -6,10 +6,12 @@ import { forExpress, type NodeRequest, type NodeResponse } from '../chat/express
 import { createRoute, done, eventStream, forFetch, json, manage, type Handle } from '../chat/handler.js'
 import { orFunction, resolveOption, settingsOf, type PerChat, type RouteSettings } from '../chat/options.js'
 import { Refusal, integerIn, readJson } from '../chat/requests.js'
+import type { ReadMessages } from '../chat/search.js'
 import type { Client } from '../client.js'
 import { Chat } from './chat.js'
 import { toDelta } from './delta.js'
 import { CONFLICT_TASK, CONFLICT_TASK_ID, loadMarked, sendMarked } from './first-transport.js'
+import { Log } from './log.js'
 import { checkMessages, positionIn, sendingIn } from './requests.js'
 
 export interface ChatRouteOptions<Req> extends RouteSettings<Req> {
@@ -55,7 +57,10 @@ async function send(chat: Chat, request: Request, query: URLSearchParams, limit_
 }
 
 function createHandler<Req>(hf: Client, options: ChatRouteOptions<Req>): Handle<Req> {
-  return createRoute(hf, options, { initialMessages: orFunction(checkMessages) }, async (call) => {
+  const read: ReadMessages = async (session_id) =>
+    (await Log.read(hf, session_id)).entries().map(({ message: { id, role, parts } }) => ({ id, role, content: parts }))
+
+  return createRoute(hf, options, { initialMessages: orFunction(checkMessages) }, read, async (call) => {
     const { request, query, operation, limit_bytes } = call
     const context = call.contextOf(query.get('chat'))
     const initialMessages = () => resolveOption(options.initialMessages, 'initialMessages', checkMessages, context)

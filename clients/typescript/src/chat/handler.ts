@@ -6,6 +6,7 @@ import { ABORTED, TIMED_OUT, within } from '../time.js'
 import { CHAT_OPTIONS, type ChatContext, type RouteSettings } from './options.js'
 import type { OwnedChat } from './owned-chat.js'
 import { Refusal, integerIn, readJson, titleIn } from './requests.js'
+import { searchChats, type ReadMessages } from './search.js'
 import { summaryOf } from './titles.js'
 
 const HEARTBEAT_MS = 15_000
@@ -101,11 +102,12 @@ export async function manage<Req>(
   return new Response(null, { status: 405, headers: { allow: 'GET, POST, DELETE' } })
 }
 
-/** `shape` has the route's further options. `serve` gets all requests but those for the list. */
+/** `shape` has the route's further options. `serve` gets all requests but those that list or search. */
 export function createRoute<Req>(
   hf: Client,
   options: RouteSettings<Req>,
   shape: is.Shape,
+  read: ReadMessages,
   serve: (call: RouteCall<Req>) => Promise<Response>,
 ): Handle<Req> {
   is.client(hf, 'hf')
@@ -125,6 +127,10 @@ export function createRoute<Req>(
     }
     try {
       if (operation === 'GET list') return await list(hf, agent_id, user_id, query)
+      if (operation === 'POST search')
+        return json(
+          await searchChats(hf, { agent_id, user_id }, await readJson(request, limit_bytes), read, request.signal),
+        )
       return await serve({ request, query, operation, limit_bytes, contextOf })
     } catch (error) {
       const { status, message, code } = refusalFor(error, hf)

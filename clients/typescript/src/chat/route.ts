@@ -1,7 +1,7 @@
 // A page's requests to the application's route.
 import * as is from '../arguments.js'
 import { KnownError } from '../errors.js'
-import { Backoff, after, now, sleep } from '../time.js'
+import { Backoff, after, now, onAbort, sleep } from '../time.js'
 
 const DEADLINE_MS = 30_000
 // A stream has something at least every 15 s, and a stop takes at most 30 s.
@@ -48,10 +48,12 @@ export class Route {
   ) {}
 
   /** For requests that are safe to repeat. */
-  async repeat<T>(method: string, parameters: object, body?: object): Promise<T> {
+  async repeat<T>(method: string, parameters: object, body?: object, signal?: AbortSignal): Promise<T> {
     const end = now() + DEADLINE_MS
-    for (const backoff = new Backoff(); ; await sleep(backoff.next())) {
+    for (const backoff = new Backoff(); ; await sleep(backoff.next(), signal)) {
+      if (signal?.aborted) throw signal.reason
       const connection = new AbortController()
+      const stopListening = onAbort(signal, () => connection.abort(signal?.reason))
       const stopTimer = after(SILENCE_MS, () => connection.abort(new Error('the server is not responding')))
       try {
         const init = { signal: connection.signal, body: JSON.stringify(body) }
@@ -60,6 +62,7 @@ export class Route {
         if (isFinal(error) || error instanceof SyntaxError || now() >= end) throw error
       } finally {
         stopTimer()
+        stopListening()
       }
     }
   }

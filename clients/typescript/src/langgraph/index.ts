@@ -27,6 +27,7 @@ import { select } from './select.js'
 import { Writer } from './writer.js'
 
 export { HoldfastStore, type HoldfastStoreOptions } from './store.js'
+export type { HoldfastIndexConfig } from './store-index.js'
 
 /** `list` reads the values of this many checkpoints at a time. */
 const LOADED_TOGETHER = 6
@@ -196,7 +197,8 @@ export class HoldfastSaver extends BaseCheckpointSaver {
       await this.#hf.items.delete(key)
       if (rows?.[0]) return Date.parse(rows[0].updated_at)
     } catch (error) {
-      if (!(error instanceof HoldfastError && ['quota-exceeded', 'storage-full'].includes(error.type ?? ''))) throw error
+      if (!(error instanceof HoldfastError && ['quota-exceeded', 'storage-full'].includes(error.type ?? '')))
+        throw error
     }
     let newest = 0 // Deleting must still work when there is no room.
     for await (const { updated_at } of this.threads()) newest = Math.max(newest, Date.parse(updated_at))

@@ -3,27 +3,39 @@ import { BaseStore, type Operation, type OperationResults, type PutOperation } f
 
 import * as is from '../arguments.js'
 import type { Client } from '../client.js'
+import { InvalidArgument } from '../errors.js'
 import { CURRENT, writeAll, type Write } from './requests.js'
+import { StoreIndex, checkIndex, checkPaths, type HoldfastIndexConfig, type Stored } from './store-index.js'
 import { keyOf, memoryOf } from './store-layout.js'
 import { listNamespaces, search } from './store-scans.js'
 
 export interface HoldfastStoreOptions {
   /** Returns the `user_id` for the memories of a namespace. Erasing a user deletes only memories that have it. */
   user?: (namespace: string[]) => string | null | undefined
+  /** Turns on semantic search. */
+  index?: HoldfastIndexConfig
 }
 
 /** Keeps LangGraph's memories as items below `lg-store/`: `graph.compile({ store: new HoldfastStore(hf) })`. */
 export class HoldfastStore extends BaseStore {
   readonly #hf: Client
   readonly #user: HoldfastStoreOptions['user']
+  readonly #index: StoreIndex | undefined
   #hasWarned = false
 
   constructor(hf: Client, options: HoldfastStoreOptions = {}) {
     is.client(hf, 'hf')
-    is.object({ user: is.callback })(options, 'options')
+    is.object({ user: is.callback, index: checkIndex })(options, 'options')
     super()
     this.#hf = hf
     this.#user = options.user
+    this.#index = options.index && new StoreIndex(hf, { ...options.index })
+  }
+
+  /** Embeds the memories in and below the namespace that have no vectors of this model, and returns their number. */
+  async reindex(namespace: string[]): Promise<number> {
+    if (this.#index === undefined) throw new InvalidArgument('options.index', 'is required for reindex()')
+    return this.#index.reindex(namespace)
   }
 
   /** Executes all reads, and then the last put of each key. */
@@ -39,8 +51,9 @@ export class HoldfastStore extends BaseStore {
       } else if ('namespace' in operation) {
         gets.set(i, keyOf(operation.namespace, operation.key))
       } else if ('namespacePrefix' in operation) {
-        if (operation.query) this.#warnOfQuery()
-        scans.set(i, () => search(this.#hf, operation))
+        const [{ query }, index] = [operation, this.#index]
+        if (query && !index) this.#warnOfQuery()
+        scans.set(i, () => (query && index ? index.search(query, operation) : search(this.#hf, operation)))
       } else {
         scans.set(i, () => listNamespaces(this.#hf, operation))
       }
@@ -54,23 +67,25 @@ export class HoldfastStore extends BaseStore {
       if (row !== undefined) results[i] = memoryOf(copyOf(row))
     }
     for (const [i, scan] of scans) results[i] = await scan()
+    await this.#index?.embed([...writes.values()].flatMap(({ value }) => (value as Stored | undefined) ?? []))
     await writeAll(this.#hf, undefined, [...writes.values()], [])
     return results as OperationResults<Operations>
   }
 
-  #writeOf({ namespace, key, value }: PutOperation): Write {
+  #writeOf({ namespace, key, value, index }: PutOperation): Write {
     const itemKey = keyOf(namespace, key)
     if (value === null) return { key: itemKey, deletes: true, conditions: { else: 'skip' } }
     is.json(value, 'value')
+    if (index && this.#index) checkPaths(index, 'index')
     const user_id = this.#user?.([...namespace]) ?? undefined
     if (user_id !== undefined) is.label(user_id, 'options.user(namespace)')
-    return { key: itemKey, value: copyOf({ namespace, key, value }), user_id }
+    return { key: itemKey, value: copyOf({ namespace, key, value, index: index ?? undefined }), user_id }
   }
 
   #warnOfQuery(): void {
     if (this.#hasWarned) return
     this.#hasWarned = true
-    console.warn('holdfast-client: HoldfastStore has no semantic search: it ignores "query" and sorts by time')
+    console.warn('holdfast-client: without "index", HoldfastStore has no semantic search: it ignores "query"')
   }
 }
 

@@ -33,7 +33,13 @@ async function respond(answer, aborted) {
   return {
     status: answer.status,
     url: 'http://fake',
-    headers: new Map(Object.entries({ 'content-type': isJson ? 'application/json' : 'text/plain', ...(!answer.bare && { 'holdfast-revision': '0' }), ...answer.headers })),
+    headers: new Map(
+      Object.entries({
+        'content-type': isJson ? 'application/json' : 'text/plain',
+        ...(!answer.bare && { 'holdfast-revision': '0' }),
+        ...answer.headers,
+      }),
+    ),
     body: { getReader: () => ({ read: () => body.next() }) },
     async arrayBuffer() {
       const all = []

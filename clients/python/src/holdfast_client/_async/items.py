@@ -7,13 +7,21 @@ from .. import _builders as build
 from .. import _checks as check
 from .. import _options as opt
 from .._cluster import Scope
-from .._operation import with_query, write
-from .._rows import Item, ItemRow, load
+from .._operation import given, with_query, write
+from .._rows import FoundItem, FoundItems, Item, ItemRow, load
+from .._vectors import Vector, numbers_of
 from .call import call, call_unless_absent
 from .rows import AsyncRows
 
 MOST_KEYS = 500
 FILTERS = {"prefix": check.text, "after": check.text, "before": check.text, "values": check.boolean}
+SEARCH_MS = 5000
+SEARCH = {
+    "filter": check.json_object,
+    "limit": check.integer(1, 500),
+    "values": check.boolean,
+    "skip_invalid": check.boolean,
+}
 
 
 class AsyncItems:
@@ -89,6 +97,20 @@ class AsyncItems:
         """Adds to a counter, which begins at 0, and returns its new value."""
         operation = build.add_to_item(key, amount, options, check.WRITE)
         return int((await call(self._scope, operation, options)).body["value"])
+
+    async def search(
+        self, *, prefix: str, field: str, vector: Vector, **options: Unpack[opt.ItemSearch]
+    ) -> FoundItems:
+        """The items below `prefix` whose member `field` is nearest to `vector`."""
+        check.text(prefix, "prefix")
+        check.text(field, "field")
+        check.keywords(options, SEARCH, check.READ)
+        body = {name: value for name in SEARCH if (value := given(options, name)) is not None}
+        body |= {"prefix": prefix, "field": field, "vector": numbers_of(vector, "vector")}
+        operation = replace(write("POST", "search/items", body), kind="read", wait_ms=SEARCH_MS)
+        found = (await call(self._scope, operation, options)).body
+        items = [load(FoundItem, row) for row in found["items"]]
+        return FoundItems(items, found["scanned"], found["skipped"])
 
     def list(self, **filters: Unpack[opt.ItemFilters]) -> AsyncRows[ItemRow]:
         """In the byte order of the keys."""

@@ -2,6 +2,7 @@
 
 from ._saver import HoldfastSaver
 from ._store import HoldfastStore
+from ._store_index import HoldfastIndexConfig
 from ._threads import Thread
 
-__all__ = ["HoldfastSaver", "HoldfastStore", "Thread"]
+__all__ = ["HoldfastIndexConfig", "HoldfastSaver", "HoldfastStore", "Thread"]

@@ -52,7 +52,7 @@ def member_at(value: Mapping[str, Any], path: str) -> Any:
     if path in value:
         return value[path]
     found: Any = value
-    for name in re.split(r"\.|(?=\[[0-9]+\])", path):
+    for name in re.split(r"\.|(?<=[^.])(?=\[[0-9]+\])", path):
         if isinstance(found, list) and re.fullmatch(r"\[[0-9]+\]", name):
             found = next(iter(found[int(name[1:-1]) :]), None)
         else:

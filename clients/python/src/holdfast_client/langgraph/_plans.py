@@ -4,7 +4,7 @@ A plan is a generator that yields requests and receives their answers or errors.
 both kinds of clients.
 """
 
-from collections.abc import AsyncIterator, Generator, Iterator, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, Generic, NamedTuple, TypeAlias, TypeVar
 from urllib.parse import quote
@@ -82,18 +82,28 @@ class Delete:
 
 
 @dataclass(frozen=True)
+class Call:
+    """Any other work, in its two forms."""
+
+    run: Callable[[Holdfast], object]
+    arun: Callable[[AsyncHoldfast], Awaitable[object]]
+
+
+@dataclass(frozen=True)
 class Found(Generic[T]):
     """An element of a listing."""
 
     value: T
 
 
-Request: TypeAlias = Read | Get | Scan | Commit | Delete
+Request: TypeAlias = Read | Get | Scan | Commit | Delete | Call
 Plan: TypeAlias = Generator[Request, Any, T]
 Listing: TypeAlias = Generator[Request | Found[T], Any, None]
 
 
 def _send(hf: Holdfast, request: Request) -> object:
+    if isinstance(request, Call):
+        return request.run(hf)
     if isinstance(request, Get):
         return hf.items.get_many(request.keys, consistency="linearizable")
     if isinstance(request, Scan):
@@ -113,6 +123,8 @@ def _send(hf: Holdfast, request: Request) -> object:
 
 
 async def _asend(hf: AsyncHoldfast, request: Request) -> object:
+    if isinstance(request, Call):
+        return await request.arun(hf)
     if isinstance(request, Get):
         return await hf.items.get_many(request.keys, consistency="linearizable")
     if isinstance(request, Scan):

@@ -21,6 +21,7 @@ from .. import _checks as check
 from ._limiter import Limiter
 from ._plans import Get, Plan, Write, arun, run
 from ._requests import write_all
+from ._store_index import HoldfastIndexConfig, Stored, StoreIndex, check_paths
 from ._store_layout import ROOT, key_of, memory_of
 from ._store_scans import list_namespaces, search
 
@@ -30,7 +31,7 @@ class HoldfastStore(BaseStore):
 
     `graph.compile(store=HoldfastStore(hf))` serves `invoke` and `ainvoke`, with either kind of
     client. `user` returns the `user_id` for the memories of a namespace. Erasing a user deletes
-    only memories that have it.
+    only memories that have it. `index` turns on semantic search.
     """
 
     def __init__(
@@ -38,6 +39,7 @@ class HoldfastStore(BaseStore):
         hf: Holdfast | AsyncHoldfast,
         *,
         user: Callable[[tuple[str, ...]], str | None] | None = None,
+        index: HoldfastIndexConfig | None = None,
     ) -> None:
         if not isinstance(hf, Holdfast | AsyncHoldfast):
             raise InvalidArgument("hf", "must be a Holdfast or an AsyncHoldfast")
@@ -45,6 +47,7 @@ class HoldfastStore(BaseStore):
             check.function(user, "user")
         self._hf, self._async_hf = hf.as_sync(), hf.as_async()
         self._user = user
+        self._index = None if index is None else StoreIndex(index)
         self._limiter = Limiter()
         self._has_warned = False
 
@@ -60,6 +63,21 @@ class HoldfastStore(BaseStore):
         async with self._limiter.aslot(ROOT):
             return await arun(self._async_hf, self._plan(list(ops)))
 
+    def reindex(self, namespace: tuple[str, ...]) -> int:
+        """Embeds the memories in and below the namespace that have no vectors of this model.
+
+        Returns their number.
+        """
+        return run(self._hf, self._reindex(namespace))
+
+    async def areindex(self, namespace: tuple[str, ...]) -> int:
+        return await arun(self._async_hf, self._reindex(namespace))
+
+    def _reindex(self, namespace: tuple[str, ...]) -> Plan[int]:
+        if self._index is None:
+            raise InvalidArgument("index", "is required for reindex()")
+        return self._index.reindex(namespace)
+
     def _plan(self, ops: list[Op]) -> Plan[list[Result]]:
         gets: dict[int, str] = {}
         scans: dict[int, Plan[Result]] = {}
@@ -70,6 +88,8 @@ class HoldfastStore(BaseStore):
                 writes[write.key] = write
             elif isinstance(op, GetOp):
                 gets[i] = key_of(op.namespace, op.key)
+            elif isinstance(op, SearchOp) and op.query and self._index:
+                scans[i] = self._index.search(op.query, op)
             elif isinstance(op, SearchOp):
                 if op.query:
                     self._warn_of_query()
@@ -86,6 +106,9 @@ class HoldfastStore(BaseStore):
                 results[i] = memory_of(Item, rows[key])
         for i, scan in scans.items():
             results[i] = yield from scan
+        if self._index:
+            values = [write.value for write in writes.values()]
+            yield from self._index.embed([value for value in values if isinstance(value, dict)])
         yield from write_all(None, list(writes.values()), [])
         return results
 
@@ -99,11 +122,17 @@ class HoldfastStore(BaseStore):
         user_id = None if self._user is None else self._user(tuple(op.namespace))
         if user_id is not None:
             check.label(user_id, "user(namespace)")
-        record = {"namespace": op.namespace, "key": op.key, "value": op.value}
+        record: Stored = {"namespace": op.namespace, "key": op.key, "value": op.value}
+        if op.index and self._index:
+            check_paths(op.index, "index")
+        if op.index is False or isinstance(op.index, list | tuple):
+            record["index"] = op.index
         return Write(key, record, user_id=user_id)
 
     def _warn_of_query(self) -> None:
         if not self._has_warned:
             self._has_warned = True
             effect = 'it ignores "query" and returns the newest first'
-            warnings.warn(f"HoldfastStore has no semantic search: {effect}", stacklevel=1)
+            warnings.warn(
+                f"without index, HoldfastStore has no semantic search: {effect}", stacklevel=1
+            )

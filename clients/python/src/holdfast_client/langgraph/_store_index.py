@@ -1,0 +1,132 @@
+"""Semantic search: the vectors in the store's items. The TypeScript client has the same rules."""
+
+import json
+import warnings
+from contextlib import suppress
+from typing import Any
+
+from langgraph.store.base import IndexConfig, Item, SearchItem, SearchOp
+from langgraph.store.base.embed import ensure_embeddings, get_text_at_path
+
+from .. import InvalidArgument, ItemRow, NotFound, PreconditionFailed, encode_vector
+from .. import _checks as check
+from .._operation import encode
+from .._vectors import MOST_DIMENSIONS
+from ._filter import compile_filter
+from ._plans import Call, Plan, Scan
+from ._requests import MOST_ROWS
+from ._store_layout import Namespace, memory_of, prefix_of
+
+REINDEXED_ROWS = 100
+
+Stored = dict[str, Any]  # The value of a memory's item.
+
+check_paths = check.list_of(check.text, least=0)
+_check_config = check.fields(
+    {
+        "dims": check.integer(1, MOST_DIMENSIONS),
+        "embed": check.rule(
+            lambda embed: (
+                callable(embed) or isinstance(embed, str) or hasattr(embed, "embed_query")
+            ),
+            "embeddings, a function, or the name of a provider's model",
+        ),
+        "fields": check_paths,
+        "model": check.label,
+    },
+    ("dims", "embed", "model"),
+)
+
+
+class HoldfastIndexConfig(IndexConfig):
+    model: str
+    """A search uses only the vectors that were stored with this name."""
+
+
+class StoreIndex:
+    def __init__(self, config: HoldfastIndexConfig) -> None:
+        _check_config(config, "index")
+        self._dims = config["dims"]
+        self._embeddings = ensure_embeddings(config["embed"])
+        self._paths = config.get("fields") or ["$"]
+        self._field = f"vector:{config['model']}"
+        self._has_warned = False
+
+    def _texts_of(self, memory: Stored) -> list[str]:
+        paths = self._paths if memory.get("index") is None else memory["index"] or []
+        value = json.loads(encode(memory["value"]))  # As `reindex` would read it.
+        texts = (text for path in paths for text in get_text_at_path(value, path))
+        return [text for text in dict.fromkeys(texts) if text.strip()]
+
+    def _checked(self, vector: Any) -> Any:
+        if len(vector) != self._dims:
+            problem = f"is {self._dims}, but an embedding has {len(vector)} dimensions"
+            raise InvalidArgument("index.dims", problem)
+        return vector
+
+    def embed(self, memories: list[Stored]) -> Plan[None]:
+        """Adds the vectors to each memory, with one call of the model."""
+        texts, model = [self._texts_of(memory) for memory in memories], self._embeddings
+        encoded: dict[str, str] = {}
+        if distinct := [*dict.fromkeys(text for each in texts for text in each)]:
+            vectors = yield Call(
+                lambda _: model.embed_documents([*distinct]),
+                lambda _: model.aembed_documents([*distinct]),
+            )
+            if len(vectors) != len(distinct):
+                raise InvalidArgument("index.embed", "must return one vector for each text")
+            for text, vector in zip(distinct, vectors, strict=True):
+                encoded[text] = encode_vector(self._checked(vector))
+        for memory, each in zip(memories, texts, strict=True):
+            memory[self._field] = [encoded[text] for text in each]
+
+    def search(self, query: str, op: SearchOp) -> Plan[list[SearchItem]]:
+        prefix, model = prefix_of(op.namespace_prefix), self._embeddings
+        compile_filter(op.filter)  # For the same errors as without a query.
+        check.integer()(op.offset, "offset")
+        check.integer()(op.limit, "limit")
+        check.integer(0, MOST_ROWS)(op.offset + op.limit, "offset + limit")
+        if op.limit == 0:
+            return []
+        vector = yield Call(lambda _: model.embed_query(query), lambda _: model.aembed_query(query))
+        asked: dict[str, Any] = {
+            "prefix": prefix,
+            "field": self._field,
+            "vector": self._checked(vector),
+            "filter": {"value": op.filter} if op.filter else None,
+            "limit": op.offset + op.limit,
+            "consistency": "linearizable",
+        }
+        found = yield Call(lambda hf: hf.items.search(**asked), lambda hf: hf.items.search(**asked))
+        if found.skipped > 0 and not self._has_warned:
+            self._has_warned = True
+            omitted = f"{found.skipped} memories that lack {self._field}"
+            warnings.warn(f"a search has omitted {omitted}; call reindex()", stacklevel=1)
+        rows = found.items[op.offset :]
+        memories = [memory_of(SearchItem, row) for row in rows]
+        for memory, row in zip(memories, rows, strict=True):
+            memory.score = row.score
+        return memories
+
+    def _patch(self, row: ItemRow) -> Plan[bool]:
+        patch = {self._field: row.value[self._field]}
+        with suppress(PreconditionFailed, NotFound):  # It has changed since the scan.
+            yield Call(
+                lambda hf: hf.items.patch(row.key, patch, if_match=row.revision),
+                lambda hf: hf.items.patch(row.key, patch, if_match=row.revision),
+            )
+            return True
+        return False
+
+    def reindex(self, namespace: Namespace) -> Plan[int]:
+        count, cursor = 0, None
+        while True:
+            page = yield Scan(prefix_of(namespace), True, REINDEXED_ROWS, cursor)
+            for row in page.items:
+                memory_of(Item, row)
+            rows = [row for row in page.items if row.value.get(self._field) is None]
+            yield from self.embed([row.value for row in rows])
+            for row in rows:
+                count += yield from self._patch(row)
+            if (cursor := page.next_cursor) is None:
+                return count

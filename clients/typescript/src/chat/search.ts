@@ -1,0 +1,108 @@
+// Finds words in a user's chats. The route does this, because only it knows which events a page shows.
+import * as is from '../arguments.js'
+import type { Client } from '../client.js'
+import { InvalidArgument } from '../errors.js'
+import type { Page } from '../list.js'
+import { Refusal } from './requests.js'
+import { summaryOf, type ChatSummary } from './titles.js'
+
+const LONGEST_QUERY = 256
+const MOST_TERMS = 8
+const CHATS_PER_REQUEST = 50
+const READERS = 4
+const CONTEXT_CHARACTERS = 60
+
+export interface ChatHit extends ChatSummary {
+  /** The newest message that matches; null if only the title does. */
+  message_id: string | null
+  /** Plain text around the first term. */
+  snippet: { before: string; match: string; after: string }
+}
+
+/** The current messages of a session, the oldest first. `content` is a text, or a list of parts. */
+export type ReadMessages = (session_id: string) => Promise<{ id: string; role: string; content?: unknown }[]>
+
+/** Removes the differences of case, accents and compatibility forms. Each character's length is independent of the others. */
+const fold = (text: string): string =>
+  text
+    .normalize('NFKD')
+    .replace(/[\u0300-\u036f]/g, '')
+    .toUpperCase()
+    .toLowerCase()
+    .replaceAll('ς', 'σ')
+
+export function termsOf(query: unknown): [string, ...string[]] {
+  const terms = typeof query === 'string' && query.length <= LONGEST_QUERY ? fold(query).match(/\S+/g) : null
+  if (terms !== null && terms.length <= MOST_TERMS) return terms as [string, ...string[]]
+  throw new InvalidArgument('query', `must have 1 to ${MOST_TERMS} words, and at most ${LONGEST_QUERY} characters`)
+}
+
+function textOf(content: unknown): string {
+  if (!Array.isArray(content)) return typeof content === 'string' ? content : ''
+  const parts = content.map((part) => Object(part) as { type?: unknown; text?: unknown })
+  return parts.flatMap(({ type, text }) => (type === 'text' && typeof text === 'string' ? text : [])).join('\n')
+}
+
+function snippetOf(text: string, term: string): ChatHit['snippet'] {
+  const at = fold(text).indexOf(term)
+  let [start, end, folded] = [0, 0, 0]
+  for (const character of text) {
+    const size = character < '\x80' ? 1 : fold(character).length
+    if (folded >= at + term.length && size > 0) break // An accent belongs to the letter before it.
+    folded += size
+    end += character.length
+    if (folded <= at) start = end
+  }
+  const reach = 2 * CONTEXT_CHARACTERS
+  return {
+    before: [...text.slice(Math.max(0, start - reach), start)].slice(-CONTEXT_CHARACTERS).join(''),
+    match: text.slice(start, end),
+    after: [...text.slice(end, end + reach)].slice(0, CONTEXT_CHARACTERS).join(''),
+  }
+}
+
+function hitIn(
+  chat: ChatSummary,
+  messages: Awaited<ReturnType<ReadMessages>>,
+  terms: [string, ...string[]],
+): ChatHit | undefined {
+  const shown = messages.filter(({ role }) => role === 'user' || role === 'assistant')
+  const found = [{ id: null, content: chat.title }, ...shown].findLast(({ content }) => {
+    const text = fold(textOf(content))
+    return terms.every((term) => text.includes(term))
+  })
+  return found && { ...chat, message_id: found.id, snippet: snippetOf(textOf(found.content), terms[0]) }
+}
+
+/** The hits in one page of the user's chats. */
+export async function searchChats(
+  hf: Client,
+  owners: { agent_id: string; user_id: string },
+  body: unknown,
+  read: ReadMessages,
+  signal: AbortSignal,
+): Promise<Page<ChatHit>> {
+  is.object({ query: termsOf, cursor: is.orNull(is.text) }, ['query'])(body, 'request')
+  const { query, cursor } = body as { query: string; cursor?: string | null }
+  const sessions = hf.sessions.list({
+    ...owners,
+    sort: 'updated',
+    limit: CHATS_PER_REQUEST,
+    consistency: 'linearizable',
+  })
+  const { items, next_cursor } = await sessions.page(cursor ?? undefined)
+  const hits: (ChatHit | undefined)[] = []
+  // The readers share this generator. If one fails, its loop closes it, which stops the others.
+  const queue = (function* () {
+    yield* items.entries()
+  })()
+  const readAll = async (): Promise<void> => {
+    for (const [i, session] of queue) {
+      if (signal.aborted) throw new Refusal(408, 'the request was aborted')
+      const chat = summaryOf(session)
+      hits[i] = chat && hitIn(chat, await read(session.id), termsOf(query))
+    }
+  }
+  await Promise.all(Array.from({ length: READERS }, readAll))
+  return { items: hits.filter((hit) => hit !== undefined), next_cursor }
+}

@@ -1,0 +1,134 @@
+// HoldfastChats.search() through both routes.
+// Needs Node.js 20.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+
+import { aguiHandler } from 'holdfast-client/ag-ui'
+import { HoldfastChats, chatHandler } from 'holdfast-client/ai'
+
+import { Cluster } from '../lib/cluster.js'
+import { emptyClient } from '../lib/integrations.js'
+
+const cluster = await Cluster.start({ size: 1 })
+const OWNERS = { agent_id: 'agent', user_id: 'ann' }
+const event = (data) => ({ type: 'message', data })
+const text = (id, role, ...texts) => event({ id, role, parts: texts.map((each) => ({ type: 'text', text: each })) })
+
+async function open(handlerOf, options) {
+  const hf = await emptyClient(cluster, options)
+  const handler = handlerOf(hf, { agent_id: 'agent', user: () => 'ann' })
+  const app = { n_requests: 0 }
+  const fetch = (url, init) => (app.n_requests++, handler(new Request(url, init)))
+  app.chats = new HoldfastChats({ api: 'http://app/chat', fetch })
+  app.store = (id, events, create) => hf.sessions.append(id, events, { create: { ...OWNERS, ...create } })
+  app.find = async (query) => {
+    const hits = []
+    for await (const hit of app.chats.search(query)) hits.push(hit)
+    return hits
+  }
+  app.places = async (query) => (await app.find(query)).map(({ id, message_id }) => `${id}/${message_id}`)
+  return app
+}
+
+test("the AI SDK's route finds only the current text of the user's own chats", async () => {
+  const { store, places } = await open(chatHandler)
+  const hidden = [
+    { type: 'reasoning', text: 'secret' },
+    { type: 'tool-x', input: 'secret', output: 'secret' },
+  ]
+  const events = [
+    text('s', 'system', 'secret'),
+    text('1', 'user', 'green tea'),
+    text('2', 'assistant', 'secret'),
+    text('2', 'assistant', 'black', 'tea'),
+  ]
+  await store(
+    'mine',
+    [...events, event({ id: '3', role: 'assistant', parts: hidden }), { type: 'note', data: 'secret' }],
+    { metadata: { title: 'Drinks' } },
+  )
+  await store('bobs', [text('1', 'user', 'secret tea')], { user_id: 'bob' })
+  await store('other', [text('1', 'user', 'secret tea')], { agent_id: 'other' })
+  const expected = {
+    secret: [],
+    tea: ['mine/2'],
+    'TEA  gree': ['mine/1'],
+    'green black': [],
+    blacktea: [],
+    drink: ['mine/null'],
+    't.a': [],
+  }
+  for (const [query, found] of Object.entries(expected)) assert.deepEqual(await places(query), found, query)
+})
+
+test("AG-UI's route finds no removed message, tool result or system prompt", async () => {
+  const { store, places } = await open(aguiHandler)
+  const call = { id: 'c', type: 'function', function: { name: 'secret', arguments: '"secret"' } }
+  await store('mine', [
+    ...['system', 'developer', 'reasoning', 'user'].map((role) => event({ id: role, role, content: 'secret' })),
+    { type: 'messages_removed', data: ['user'] },
+    event({
+      id: '1',
+      role: 'user',
+      content: [
+        { type: 'text', text: 'green' },
+        { type: 'binary', data: 'secret' },
+      ],
+    }),
+    event({ id: '2', role: 'assistant', content: 'tea', toolCalls: [call] }),
+    event({ id: '3', role: 'tool', toolCallId: 'c', content: 'secret' }),
+    { type: 'state', data: { secret: true } },
+  ])
+  assert.deepEqual(await Promise.all(['secret', 'green', 'tea'].map(places)), [[], ['mine/1'], ['mine/2']])
+})
+
+test('case and accents do not matter, and the snippet keeps them', async () => {
+  const { store, find } = await open(chatHandler)
+  const cases = [
+    ['cafe muller', 'We met at ', 'Café', ' Müller'],
+    ['caf\u00e9', 'a ', 'CAFE\u0301', '!'],
+    ['strasse', 'ﬁne ', 'Straße', ''],
+    ['οδοσ', '', 'ΟΔΌΣ', ' 1'],
+    ['istanbul', 'e\u0301', 'İstanbul', ''],
+    ['<b>', '', '＜b＞', '&'],
+    ['東京', '😀'.repeat(60), '東京', `x${'😀'.repeat(59)}`],
+  ]
+  for (const [i, [query, before, match, after]] of cases.entries()) {
+    const more = query === '東京' ? '😀' : ''
+    await store('chat', [text(`${i}`, 'user', more + before + match + after + more)])
+    assert.deepEqual((await find(query))[0].snippet, { before, match, after })
+  }
+})
+
+test('a query has 1 to 8 words, and at most 256 units', async () => {
+  const { chats, find } = await open(chatHandler)
+  for (const query of ['a '.repeat(8), 'a'.repeat(256)]) assert.deepEqual(await find(query), [])
+  for (const query of ['a '.repeat(9), 'a'.repeat(257), ' \n', '\u0301', undefined])
+    assert.throws(() => chats.search(query), { name: 'InvalidArgument' })
+})
+
+test('a search is lazy, reads four chats at a time, and stops when it is aborted', async () => {
+  const reads = { running: 0, most: 0, total: 0 }
+  const aroundRequest = async ({ path }, send) => {
+    if (!path.endsWith('/events')) return send()
+    reads.most = Math.max(reads.most, ++reads.running)
+    reads.total++
+    reads.onRead?.()
+    return send().finally(() => reads.running--)
+  }
+  const app = await open(chatHandler, { aroundRequest })
+  for (let i = 0; i <= 50; i++) await app.store(`c${i}`, [text('1', 'user', 'tea')])
+  const hits = app.chats.search('tea')
+  assert.equal(app.n_requests, 0)
+  await hits.next()
+  assert.deepEqual([app.n_requests, reads.most], [1, 4])
+  assert.deepEqual(
+    (await app.find('tea')).map(({ id }) => id),
+    (await app.chats.list({ limit: 51 })).items.map(({ id }) => id),
+  )
+
+  const closer = new AbortController()
+  Object.assign(reads, { total: 0, onRead: () => closer.abort(new Error('enough')) })
+  await assert.rejects(app.chats.search('tea', { signal: closer.signal }).next(), /enough/)
+  assert.ok(reads.total <= 4)
+})

@@ -1,0 +1,119 @@
+// HoldfastStore's semantic search, with a model that counts letters.
+// Needs Node.js 20.
+import assert from 'node:assert/strict'
+
+import { Cluster } from '../lib/cluster.js'
+import { emptyClient } from '../lib/integrations.js'
+import { load, skip, test } from '../lib/langgraph.js'
+
+const { InMemoryStore } = await load('@langchain/langgraph-checkpoint')
+const { HoldfastStore } = await load('holdfast-client/langgraph')
+const cluster = skip || (await Cluster.start({ size: 1 }))
+
+const NS = ['notes']
+const keys = (memories) => memories.map(({ key }) => key)
+const lettersOf = (text) => [...'abc'].map((letter) => text.split(letter).length - 0.99)
+
+function indexOf(more) {
+  const calls = []
+  const embedDocuments = async (texts) => (calls.push([...texts]), texts.map(lettersOf))
+  return {
+    calls,
+    index: {
+      model: 'm',
+      dims: 3,
+      embeddings: { embedDocuments, embedQuery: async (text) => lettersOf(text) },
+      ...more,
+    },
+  }
+}
+
+test('a query ranks, filters and pages, and a batch is embedded in one call', async () => {
+  const [hf, { calls, index }] = [await emptyClient(cluster), indexOf({ fields: ['text'] })]
+  const store = new HoldfastStore(hf, { index })
+  const puts = Object.entries({ a: 'aaa', ab: 'aab', b: 'bbb', twin: 'bbb', blank: ' ' }).map(([key, text]) => ({
+    namespace: NS,
+    key,
+    value: { text, size: key.length },
+  }))
+  await store.batch([...puts, { ...puts[0], key: 'hidden', index: false }, { ...puts[0], namespace: ['notes2'] }])
+  assert.deepEqual(calls, [['aaa', 'aab', 'bbb']])
+  const found = await store.search(NS, { query: 'aaa' })
+  assert.deepEqual(keys(found), ['a', 'ab', 'b', 'twin'])
+  assert.ok(found[0].score > 0.99 && found[2].score < 0.02)
+  assert.deepEqual(keys(await store.search(NS, { query: 'a', filter: { size: 1 }, offset: 1, limit: 499 })), ['b'])
+  assert.deepEqual(await store.search(NS, { query: 'a', limit: 0 }), [])
+  assert.equal((await store.search(NS, { query: '' })).length, 6)
+  for (const wrong of [{ offset: 1, limit: 500 }, { filter: { $or: [] } }])
+    await assert.rejects(store.search(NS, { query: 'a', ...wrong }), { name: 'InvalidArgument' })
+})
+
+test('paths select the texts that InMemoryStore embeds', async () => {
+  const value = {
+    text: 'a',
+    n: 1,
+    none: null,
+    tags: ['b', 'c'],
+    deep: { x: 'd' },
+    chapters: [{ title: 'e' }, { title: 'f' }, {}],
+  }
+  const paths = [
+    'text',
+    'n',
+    'none.x',
+    'absent',
+    'tags',
+    'tags[0]',
+    'tags[-1]',
+    'tags[*]',
+    'deep.*',
+    '{text,deep.x}',
+    'chapters[*].title',
+  ]
+  for (const fields of [undefined, ...paths.map((path) => [path])]) {
+    const [ours, theirs] = [indexOf({ fields }), indexOf({ fields })]
+    await new HoldfastStore(cluster.client(), { index: ours.index }).put(NS, 'k', value)
+    await new InMemoryStore(theirs).put(NS, 'k', value)
+    assert.deepEqual(ours.calls, theirs.calls, `${fields}`)
+  }
+})
+
+test('a wrong model or configuration writes nothing', async () => {
+  const hf = await emptyClient(cluster)
+  const store = new HoldfastStore(hf, { index: indexOf({ dims: 4 }).index })
+  await assert.rejects(store.put(NS, 'k', { text: 'a' }), /is 4, but an embedding has 3/)
+  await assert.rejects(store.search(NS, { query: 'a' }), /is 4, but an embedding has 3/)
+  assert.deepEqual(await hf.items.list().toArray(), [])
+  for (const wrong of [{ model: undefined }, { model: 'm'.repeat(129) }, { dims: 4097 }, { embeddings: {} }])
+    assert.throws(() => new HoldfastStore(hf, { index: indexOf(wrong).index }), { name: 'InvalidArgument' })
+})
+
+test('reindex embeds what lacks vectors, and leaves what changes meanwhile', async (t) => {
+  const warn = t.mock.method(console, 'warn', () => {})
+  const [hf, { index }] = [await emptyClient(cluster), indexOf({ fields: ['text'] })]
+  const [plain, store] = [new HoldfastStore(hf, { user: () => 'ann' }), new HoldfastStore(hf, { index })]
+  await plain.batch(
+    Array.from({ length: 101 }, (_, i) => ({ namespace: NS, key: `k${i}`, value: { text: 'b', none: null } })),
+  )
+  await plain.put([...NS, 'below'], 'own', { text: 'b', title: 'a' }, ['title'])
+  await plain.put(NS, 'hidden', { text: 'a' }, false)
+  for (const query of 'ab') assert.deepEqual(await store.search(NS, { query }), [])
+  assert.deepEqual(
+    warn.mock.calls.map((call) => /103 memories.*reindex/.test(call.arguments[0])),
+    [true],
+  )
+
+  const { embedDocuments } = index.embeddings
+  t.mock.method(index.embeddings, 'embedDocuments').mock.mockImplementationOnce(async (texts) => {
+    await Promise.all([plain.put(NS, 'k0', { text: 'c' }), plain.delete(NS, 'k1')])
+    return embedDocuments(texts)
+  })
+  assert.deepEqual([await store.reindex(NS), await store.reindex(NS), await store.reindex(NS)], [101, 1, 0])
+  for (const [query, key] of [
+    ['a', 'own'],
+    ['c', 'k0'],
+  ])
+    assert.deepEqual(keys(await store.search(NS, { query, limit: 1 })), [key])
+  assert.deepEqual((await store.get(NS, 'k2')).value, { text: 'b', none: null })
+  assert.ok((await hf.items.list().toArray()).every(({ user_id }) => user_id === 'ann'))
+})
