@@ -96,6 +96,7 @@ clients_tests = \
 	clients/typescript/test/full/package.test.js \
 	clients/typescript/test/full/recipes.test.js \
 	clients/typescript/test/full/runners.test.js \
+	clients/typescript/test/full/sleep.test.js \
 	clients/typescript/test/full/step-counts.test.js \
 	clients/typescript/test/full/step-property.test.js \
 	clients/typescript/test/full/steps.test.js \

@@ -4,13 +4,12 @@ EXTRA_DIST += raft/README.md raft/repair/README.md
 
 libraftroom_a_SOURCES = \
 	raft/agreement/agreement.c raft/agreement/agreement.h \
-	raft/agreement/agreement_drafts.c \
 	raft/agreement/agreement_execution.c \
 	raft/agreement/agreement_leading.c \
-	raft/agreement/agreement_leases.c \
 	raft/agreement/agreement_members.c \
 	raft/agreement/agreement_peers.c \
 	raft/agreement/agreement_private.h \
+	raft/agreement/agreement_protocols.c \
 	raft/agreement/agreement_reads.c \
 	raft/agreement/agreement_repair.c \
 	raft/agreement/agreement_status.c \

@@ -17,8 +17,8 @@ void render_step(struct buffer *text, const struct step_row *row, bool with_valu
 /* Its id, status and error. */
 void render_task_status(struct buffer *text, const struct task_row *row);
 
-/* If the leader has not told the next time yet, it is computed here. */
-/* @now_ms is api_schedule_time_ms(). */
+/* If the leader has not told the next time yet, it is computed here. @now_ms is
+ * api_schedule_time_ms(). */
 void render_schedule(struct buffer *text, const struct schedule_row *row, uint64_t now_ms);
 
 /* The answer to an action on many tasks, and the hash of its request that its cursor carries. */

@@ -212,13 +212,16 @@ void agreement_on_probe(struct agreement *agreement, uint64_t peer, const struct
 /* At each tick: note what is committed, and how far behind each member is. */
 void agreement_watch_lag(struct agreement *agreement);
 
-/* --- agreement_leases.c --- */
+/* --- agreement_protocols.c --- */
 
 void agreement_open_leases(struct agreement *agreement);
 /* Tell the leader what was renewed; as the leader, propose what has ended. */
 void agreement_flush_leases(struct agreement *agreement);
 /* As the leader: must reads that begin now wait for the end of leases that is under way? */
 bool agreement_awaits_leases(const struct agreement *agreement);
+
+void agreement_open_drafts(struct agreement *agreement);
+void agreement_flush_drafts(struct agreement *agreement);
 
 /* --- agreement_repair.c --- */
 
@@ -228,11 +231,6 @@ bool agreement_allows_ballot(void *data, const struct seam_ballot *ballot); /* F
 void agreement_watch_damage(struct agreement *agreement);
 /* agreement->turn is answered. */
 void agreement_on_turn(struct agreement *agreement);
-
-/* --- agreement_drafts.c --- */
-
-void agreement_open_drafts(struct agreement *agreement);
-void agreement_flush_drafts(struct agreement *agreement);
 
 /* --- agreement_members.c --- */
 

@@ -10,7 +10,6 @@
 #include "raft/members/lag.h"
 #include "raft/members/writers.h"
 #include "raft/model/member_name.h"
-#include "raft/protocols/cluster_time.h"
 
 /* A restart or an election takes less, and is nobody's business. */
 #define PATIENCE_MS 5000u
@@ -487,9 +486,8 @@ static void look_at_cluster_time(struct search *search)
     } else if (lead_ms > CLUSTER_TIME_MOST_STEP_MS) {
         add(search, WARNING_TIME_OFFSET, 0,
             "cluster time is %s ahead of the clocks, and will not converge with them. If the "
-            "clocks "
-            "are wrong, correct them. Otherwise timestamps stay ahead, unless you restore a point "
-            "before the jump: see HoldfastClock in the runbooks",
+            "clocks are wrong, correct them. Otherwise timestamps stay ahead, unless you restore a "
+            "point before the jump: see HoldfastClock in the runbooks",
             span);
     } else if (lead_ms > NODE_CLOCK_OFFSET_WARNING_MS) {
         add(search, WARNING_TIME_OFFSET, 0,

@@ -142,6 +142,13 @@ struct node_member {
 /* More than clocks differ that are set by NTP: worth a warning. */
 #define NODE_CLOCK_OFFSET_WARNING_MS 10000
 
+/* The limits of raft/protocols/cluster_time.h. */
+#define CLUSTER_TIME_SLEW          10 /* Cluster time may run faster or slower by one in so many. */
+#define CLUSTER_TIME_LEAST_STEP_MS INT64_C(10000)
+#define CLUSTER_TIME_DAY_MS        INT64_C(86400000)
+#define CLUSTER_TIME_MOST_STEP_MS  (7 * CLUSTER_TIME_DAY_MS)
+#define CLUSTER_TIME_UNSET_MS      INT64_C(1577836800000) /* A clock before 2020 was never set. */
+
 /* Why this node could not send the state to a member, or could not get it. */
 struct state_failure {
     uint64_t receiver; /* 0: there was no failure. */

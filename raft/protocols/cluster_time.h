@@ -19,6 +19,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "raft/model/status.h"
+
 /* So long the lowest reading of a clock counts; twice that at most. */
 #define CLOCK_LOW_MS 1000u
 
@@ -42,12 +44,6 @@ uint64_t clock_low_wall(const struct clock_low *clock, uint64_t now_ms);
  * of a moment before any of these was heard: one clock is set right, another one jumps, and by
  * readings from both sides of that two would be wrong. */
 size_t clock_low_comparable(const struct clock_low **clocks, size_t n);
-
-#define CLUSTER_TIME_SLEW         10 /* Cluster time may run faster or slower by one in so many. */
-#define CLUSTER_TIME_LEAST_STEP_MS INT64_C(10000)
-#define CLUSTER_TIME_DAY_MS       INT64_C(86400000)
-#define CLUSTER_TIME_MOST_STEP_MS (7 * CLUSTER_TIME_DAY_MS)
-#define CLUSTER_TIME_UNSET_MS     INT64_C(1577836800000) /* A clock before 2020 was never set. */
 
 struct cluster_time {
     /* Private. */

@@ -26,7 +26,9 @@ def serving(pieces_of):
 
         def respond(self):
             self.rfile.read(int(self.headers.get("content-length", 0)))
-            self.wfile.write(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n")
+            self.wfile.write(
+                b"HTTP/1.1 200 OK\r\nHoldfast-Revision: 0\r\nTransfer-Encoding: chunked\r\n\r\n"
+            )
             for piece in pieces_of(self):
                 self.wfile.write(f"{len(piece):x}\r\n{piece}\r\n".encode())
             self.wfile.write(b"0\r\n\r\n")

@@ -119,7 +119,7 @@ async def test_rule_21_tasks_beyond_take_wait_and_a_stop_after_the_return_signal
 
 async def test_rule_22_the_client_of_a_handler_fences_every_write_but_the_release_of_a_lock(fake):
     task = (await start(fake, "t")).tasks[0]
-    answer = ok({"revision": 1, "results": []})
+    answer = ok({"revision": 1, "results": []}, 201)
     fake.requests.clear()
     fake.on_request = lambda request: (
         fake.requests.append(request),
@@ -401,7 +401,7 @@ async def test_rule_27_an_anyio_scope_cancels_a_worker_with_its_grace_period(fak
 
 
 async def test_rule_29_an_anyio_scope_that_cancels_the_block_releases_the_lock(fake):
-    answer = ok({"revision": 8})
+    answer = ok({"revision": 8}, 201)
     fake.on_request = lambda request: (fake.requests.append(request), request.answer(answer))
     with anyio.move_on_after(1) as scope:
         async with fake.client().as_async().lock("l", ttl_ms=60_000):

@@ -1221,15 +1221,12 @@ export interface components {
             field: string;
             vector: number[];
             filter?: components["schemas"]["JsonObject"];
-            /** @default 10 */
-            limit: number;
-            /** @default true */
-            values: boolean;
-            /**
-             * @description Count items with invalid vectors as skipped, instead of failing.
-             * @default false
-             */
-            skip_invalid: boolean;
+            /** @description 10 by default. */
+            limit?: number;
+            /** @description False omits the values. */
+            values?: boolean;
+            /** @description Count items with invalid vectors as skipped, instead of failing. */
+            skip_invalid?: boolean;
         };
         SearchItemsResult: {
             items: components["schemas"]["FoundItem"][];

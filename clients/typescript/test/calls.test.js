@@ -17,7 +17,8 @@ import { Fake, problem, watch } from './lib/fake.js'
 const UNAUTHENTICATED = problem(401, 'unauthenticated')
 
 async function serve(t, listener) {
-  const server = createServer(listener).listen(0, '127.0.0.1')
+  const asNode = (request, response) => listener(request, response.setHeader('holdfast-revision', '0'))
+  const server = createServer(asNode).listen(0, '127.0.0.1')
   server.keepAliveTimeout = 0 // No limit.
   t.after(() => stopServer(server))
   await once(server, 'listening')

@@ -20,6 +20,7 @@
 #include "base/os/clock.h"
 #include "base/os/log.h"
 #include "storage/archive/archiver/archiver_private.h"
+#include "storage/machine/machine.h"
 
 #define RETRY_MS      1000u
 #define RETRY_MOST_MS 60000u
@@ -300,8 +301,12 @@ static enum status launch(struct archiver *archiver, struct error *error)
         .data = archiver,
         .on_done = archiver_wake,
     };
-    enum status status = is_restore ? plan_restore(archiver, &options, error) : STATUS_OK;
+    struct machine_position position;
+    enum status status = machine_position(archiver->options.store, &position, error);
 
+    if (status == STATUS_OK && is_restore) {
+        status = plan_restore(archiver, &options, error);
+    }
     if (status != STATUS_OK) {
         return status;
     }
@@ -309,7 +314,8 @@ static enum status launch(struct archiver *archiver, struct error *error)
     if (jobs->kind != JOB_EXPORT_COPY) {
         const uint64_t time_ms = archiver_time_ms(archiver);
 
-        jobs->contents_ms = time_ms == 0 ? 1 : time_ms; /* 0 stands for an unreadable manifest. */
+        jobs->contents_ms = time_ms > position.time_ms ? time_ms : position.time_ms;
+        jobs->contents_ms += jobs->contents_ms == 0; /* 0 stands for an unreadable manifest. */
     }
     options.full.now_ms = jobs->contents_ms;
     memcpy(options.hash, jobs->hash, sizeof options.hash);

@@ -195,10 +195,10 @@ MUST_USE enum status archiver_load_catalog(struct archiver *archiver, struct err
 MUST_USE enum status archiver_make_delta(struct archiver *archiver, struct error *error);
 /* So many bytes of work are done: wait as long as the rate says. STATUS_CANCELED. */
 MUST_USE enum status archiver_spend(struct archiver *archiver, uint64_t bytes, struct error *error);
-/* There is one already. */
 /* Cluster time, as far as it is known to have come; and its distance from @then_ms. */
 uint64_t archiver_time_ms(const struct archiver *archiver);
 uint64_t archiver_age_ms(const struct archiver *archiver, uint64_t then_ms);
+/* There is one already. */
 bool archiver_full_is_due(const struct archiver *archiver);
 /* The node that should archive would have begun the next one by now. */
 bool archiver_full_is_overdue(const struct archiver *archiver);

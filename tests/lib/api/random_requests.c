@@ -146,6 +146,9 @@ static const struct kind {
     {2, "DELETE", "<in>/items(/<key>|?prefix=(k|k/|l))", "<once><fence>", ""},
     {2, "GET", "<in>/items(/<key>|?<page>(|&prefix=k)(|&after=<key>)(|&values=true))", "", ""},
     {1, "POST", "<in>/items", "", "{'keys':['<key>','<key>']}"},
+    {2, "POST", "<in>/search/items", "",
+     "{'prefix':'(k|k/|l)','field':'(a|c)','vector':[<n>](|,'filter':<object>)(|,'limit':<n>)"
+     "(|,'values':false)(|,'skip_invalid':true)}"},
     {14, "POST", "<in>/transactions", "<once>", "{'ops':[<op>,<op>(|,<op>(|,<op>,<op>))]}"},
     {8, "POST", "<in>/transactions", "<once>", "{'ops':[<task_ops>(||,<op>)]}"},
     {1, "POST", "<in>/transactions", "",
@@ -211,6 +214,7 @@ static const struct kind {
     {1, "PATCH", "/v1/cluster/members/n<n>", "",
      "{(<role>|<addresses>|'drained':true(|,'for_restart':true))(|,'force':true)}"},
     {1, "DELETE", "/v1/cluster/members/n<n>(|?force=true)", "", ""},
+    {1, "POST", "/v1/cluster/time", "", "{'date':('2026-01-01'|'9999-12-31'|<value>)}"},
     {1, "POST", "/v1/(cluster/transfer|archives)", "", "(|{'to':'n<n>'})"},
     {2, "GET",
      "/v1/(cluster|cluster/rates|requests?kind=(slow|audit)|snapshot|whoami|archives(|/<n>|/<n>/"

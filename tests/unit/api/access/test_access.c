@@ -122,6 +122,7 @@ static const struct requirement {
     {IN "/import/{id}/batches/{n}", "PUT", RIGHT_ADMIN, WHOLE},
     {IN "/import/{id}/end", "POST", RIGHT_ADMIN, WHOLE},
     {IN "/items", "GET POST", RIGHT_READ, PART},
+    {IN "/search/items", "POST", RIGHT_READ, PART},
     {IN "/items", "DELETE", RIGHT_WRITE, PART},
     {IN "/items/{key...}", "GET", RIGHT_READ, PART},
     {IN "/items/{key...}", "PUT POST PATCH DELETE", RIGHT_WRITE, PART},

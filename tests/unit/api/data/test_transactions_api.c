@@ -427,7 +427,7 @@ static void the_cluster_is_told_without_a_leader(void **state)
                      "\"wanted\":null,\"drained\":false,\"needs_state\":false,\"receiving\":null,"
                      "\"peer_address\":\"h:7081\",\"api_address\":\"h:7080\",\"zone\":null,"
                      "\"version\":\"1.0.0\",\"feature_level\":null,\"match_index\":9,\"lag\":3,"
-                     "\"lag_ms\":250,\"round_trip_ms\":80,"
+                     "\"lag_ms\":250,\"round_trip_ms\":80,\"clock_offset_ms\":0,"
                      "\"last_contact_ms\":null,\"free_disk_bytes\":0,"
                      "\"healthy\":false}],\"warnings\":[");
     document = json_loads(reply_body(f->last), JSON_REJECT_DUPLICATES, NULL);

@@ -88,6 +88,7 @@ static void the_row_has_warnings(void **state)
 {
     struct api_fixture *f = *state;
 
+    f->node->status.time_ms = f->node->state->now_ms;
     expect_put(f, "\"cron\":\"*/15 * * * *\"", 201, "\"warnings\":[]");
     expect_put(f, "\"cron\":\"0 0 30 2 *\"", 200, "[\"this schedule will never create a task");
     expect_put(f, "\"cron\":\"0 0 1 1 ? 2020\"", 200, "[\"this schedule will never");

@@ -198,7 +198,7 @@ static void mistakes_are_told(void **state)
         {{"-endpoint", "http://n1:7080", "status"},
          "unknown flag \"-endpoint\": did you mean --endpoint?"},
         {{"status", "-timeout=5s"}, "unknown flag \"-timeout\": did you mean --timeout?"},
-        {{"list", "--frob"}, "unknown flag \"--frob\" (try --help; -- ends the flags)"},
+        {{"list", "--quux"}, "unknown flag \"--quux\" (try --help; -- ends the flags)"},
         {{"list", "--limt", "5"}, "unknown flag \"--limt\": did you mean --limit?"},
         {{"list", "-limit", "5"}, "unknown flag \"-limit\": did you mean --limit?"},
         {{"put", "counter", "-5"}, "unknown flag \"-5\" (try --help; -- ends the flags)"},

@@ -1,5 +1,5 @@
-/* Between leases (renewals.h) and the rest: who leads, and what the leader proposes when it is due.
- */
+/* Gives the protocols for leases (renewals.h) and drafts (drafts.h) their view of the cluster, and
+ * proposes what is due. */
 #include "raft/agreement/agreement_private.h"
 
 void agreement_open_leases(struct agreement *agreement)
@@ -52,4 +52,39 @@ void agreement_flush_leases(struct agreement *agreement)
 bool agreement_awaits_leases(const struct agreement *agreement)
 {
     return batch_has(&agreement->batch, renewals_awaited_bundle(&agreement->renewals));
+}
+
+void agreement_open_drafts(struct agreement *agreement)
+{
+    const struct drafts_options options = {
+        .table = agreement->options.drafts,
+        .data = agreement,
+        .send = agreement_send,
+        .answer = agreement_answer,
+    };
+
+    drafts_init(&agreement->drafts, &options, agreement->options.boot);
+}
+
+void agreement_flush_drafts(struct agreement *agreement)
+{
+    struct drafts_view view = {
+        .is_leader = agreement->view.state == SEAM_LEADER,
+        .term = agreement->view.term,
+        .round_trip_ms = roster_farthest_voter_ms(&agreement->roster),
+    };
+
+    if (agreement->options.drafts == NULL || agreement_feature_level(agreement) < DRAFTS_LEVEL) {
+        return;
+    }
+    if (roster_reaches_leader(&agreement->roster, &agreement->view)) {
+        view.leader_id = view.is_leader ? agreement->options.self : agreement->view.leader_id;
+        view.connection = roster_leader_connection(&agreement->roster, &agreement->view);
+    }
+    for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
+        if (roster_link(&agreement->roster, agreement->roster.peers[i].id)->is_up) {
+            view.others[view.n_others++] = agreement->roster.peers[i].id;
+        }
+    }
+    drafts_flush(&agreement->drafts, &view, agreement->now_ms);
 }
