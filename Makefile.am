@@ -94,6 +94,7 @@ AM_TESTS_ENVIRONMENT = \
 run_tests = $(MAKE) check-TESTS TEST_SUITE_LOG=$@.log
 if HAVE_CMOCKA
 test-helpers: all $(check_DATA)
+preloads: $(preloads)
 unit-programs: all $(preloads) $(unit_tests)
 sim-programs: $(sim_tests)
 cluster-programs: test-helpers $(cluster_tests)
@@ -161,6 +162,6 @@ lint:
 	$(AM_V_at)$(top_srcdir)/tools/lint $(DEFS) -iquote . -DHOLDFAST_SOURCE='"."' $(COMMON_CPPFLAGS) \
 		$(CPPFLAGS) $(HOLDFAST_CFLAGS) $(FUSE_CFLAGS)
 
-.PHONY: chaos check-clients check-cluster check-deploy check-execution check-faults check-includes check-interop \
+.PHONY: preloads chaos check-clients check-cluster check-deploy check-execution check-faults check-includes check-interop \
 	check-manual check-sim check-test-lists check-unit cluster-programs fuzzers lint list-tests sim \
 	sim-mutations sim-programs suite-programs test-helpers unit-programs

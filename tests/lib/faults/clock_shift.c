@@ -19,7 +19,8 @@ static clock_cb real_clock;
 
 __attribute__((constructor)) static void prepare(void)
 {
-    const char *path = getenv("HOLDFAST_TEST_CLOCK");
+    const char *own = getenv("HOLDFAST_TEST_CLOCK");
+    const char *path = own != NULL ? own : getenv("TEST_CLOCK"); /* --dev drops the other one. */
     int fd = path == NULL ? -1 : open(path, O_RDWR | O_CLOEXEC);
     void *page;
 

@@ -15,7 +15,7 @@ const HOUR_S = 3600
 const MONTH_S = 30 * 24 * HOUR_S
 const example = new Example()
 const clock = join(example.directory, 'clock')
-const SHIFTED = { LD_PRELOAD: process.env.HOLDFAST_CLOCK_SHIFT, HOLDFAST_TEST_CLOCK: clock }
+const SHIFTED = { LD_PRELOAD: process.env.HOLDFAST_CLOCK_SHIFT, TEST_CLOCK: clock }
 
 let isSet = false
 function setClock(shift_s) {
@@ -42,8 +42,9 @@ async function chat() {
   await api('login', { name: 'ann', password: 'password of ann' })
   const { endpoints, namespace, token } = await api('me')
   const { id } = await api('chats', { text: 'Hello' })
-  const events = new Holdfast({ endpoints, namespace, token }).sessions.events(id)
-  await until(async () => (await events.toArray()).at(-1).type === 'answer')
+  await api(`chats/${id}/ask`, { text: 'Hello' })
+  const hf = new Holdfast({ endpoints, namespace, token })
+  await until(async () => (await hf.sessions.events(id).toArray()).at(-1).type === 'answer')
 }
 
 test('the example works after a night, and after a month with the command that its terminal names', async (t) => {
