@@ -11,6 +11,7 @@ client_tests = \
 	clients/python/tests/test_chat_turn.py \
 	clients/python/tests/test_contract.py \
 	clients/python/tests/test_drafts.py \
+	clients/python/tests/test_histories.py \
 	clients/python/tests/test_step_replay.py \
 	clients/python/tests/test_step_rules.py \
 	clients/python/tests/test_step_vectors.py \

@@ -201,7 +201,7 @@ cluster_tests = \
 	tests/cluster/nodes/test_voters \
 	tests/cluster/nodes/test_watchdog \
 	tests/cluster/nodes/test_without_aio
-EXTRA_DIST += tests/cluster/README.md
+EXTRA_DIST += tests/README.md tests/cluster/README.md
 
 tests_cluster_api_test_cut_off_SOURCES = tests/cluster/api/test_cut_off.c $(CLIENT) $(STREAM_CLIENT)
 tests_cluster_api_test_drafts_SOURCES = tests/cluster/api/test_drafts.c $(CLIENT) $(STREAM_CLIENT)

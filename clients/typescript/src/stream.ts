@@ -88,7 +88,7 @@ export async function* follow<T>(
   const facts = { method: 'GET', path: url.replace(/\?.*/, ''), may_be_executed: false }
   const stream: Stream = { signal, events }
   let attempts = new Attempts(cluster, signal)
-  let knowsQuery = true // Nodes of release 0.2.0 take only the header, which a proxy may remove.
+  let knowsQuery = true // Nodes of format 2 take only the header, which a proxy may remove.
 
   while (!signal?.aborted) {
     const headers = { accept: 'text/event-stream', ...(stream.last_id ? { 'last-event-id': stream.last_id } : {}) }

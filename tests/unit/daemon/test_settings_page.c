@@ -10,7 +10,7 @@ static const char introduction[] =
     "<!-- Generated from daemon/setting.c by \"make reference\". Do not edit. -->\n\n"
     "This page lists every setting of `holdfastd`. A flag overrides the environment variable, "
     "which overrides the configuration file.\n"
-    "For the file's syntax, `--config`, `--check-config` and tuning advice, see "
+    "For the file's syntax, `--config` and `--check-config`, see "
     "[Operations](operations.md#settings).\n";
 
 /* Flags, URLs and paths become code, so that Markdown leaves them alone. */

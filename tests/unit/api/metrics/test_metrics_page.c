@@ -6,7 +6,7 @@ static const char introduction[] =
     "# Metrics\n"
     "\n"
     "Every node serves these metrics at `/metrics`, in the Prometheus text format. See "
-    "[Monitoring](operations.md#monitoring) for the setup.\n"
+    "[Monitoring](monitoring.md) for the setup.\n"
     "This page is generated from the code by `make reference`.\n";
 
 /* Names of flags, paths, fields and metrics become code. With @is_code, all words do. */

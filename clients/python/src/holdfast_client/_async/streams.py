@@ -51,7 +51,7 @@ async def batches(
     """Yields the frames that have arrived together, and None when a connection has ended."""
     attempts = Attempts(cluster, read(path))
     last_id = None
-    knows_query = True  # Nodes of release 0.2.0 take only the header, which a proxy may remove.
+    knows_query = True  # Nodes of format 2 take only the header, which a proxy may remove.
     while True:
         headers = {"accept": "text/event-stream"} | ({"last-event-id": last_id} if last_id else {})
         resumed = with_query(path, {"lastEventId": last_id}) if knows_query and last_id else path

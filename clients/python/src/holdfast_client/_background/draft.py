@@ -42,7 +42,8 @@ class DraftWriter:
             buffer.parts.append(encode(part))
             if not buffer.is_scheduled:
                 buffer.is_scheduled = True
-                sender_of(buffer.scope.cluster).schedule(buffer)
+                sender = sender_of(buffer.scope.cluster)
+                (sender.schedule if buffer.was_sent else sender.begin)(buffer)
 
     def stop(self) -> None:
         """Sends nothing more. A worker does that before it appends the effects of its task."""

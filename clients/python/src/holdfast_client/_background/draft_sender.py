@@ -1,7 +1,8 @@
 """Sends the new parts of all drafts of one client, in few requests.
 
 A draft with new parts waits for the next tick, then for a free request, then for the response. It
-is in only one of these places, so its updates stay in order.
+is in only one of these places, so its updates stay in order. Somebody is waiting for a draft's
+first parts, so they need no tick, and go before the others.
 
 Only drafts with the same token share a request. A request that waits for its token or for a retry
 counts only against the limit of that token, so that other tokens continue.
@@ -36,16 +37,24 @@ def sender_of(cluster: Cluster) -> "DraftSender":
 
 
 class DraftSender:
-    """Any thread may call schedule(). The other methods are for the background thread."""
+    """Any thread may call begin() and schedule(). The rest is for the background thread."""
 
     def __init__(self) -> None:
         self._scheduled: deque[DraftBuffer] = deque()  # Waiting for the next tick.
+        self._beginning: deque[DraftBuffer] = deque()
+        self._is_beginning = False
         self._due: dict[object, deque[DraftBuffer]] = {}  # Waiting for a free request, by token.
         self._is_awake = False
         self._timer: asyncio.TimerHandle | None = None
         self._requests: Counter[object] = Counter()  # By token.
         self._active: set[object] = set()  # One object for each request that does not wait.
         self._batches_from = -math.inf
+
+    def begin(self, draft: DraftBuffer) -> None:
+        self._beginning.append(draft)
+        if not self._is_beginning:
+            self._is_beginning = True
+            thread.soon(self._send_beginnings)
 
     def schedule(self, draft: DraftBuffer) -> None:
         """Wakes the background thread only if no tick is coming."""
@@ -62,6 +71,17 @@ class DraftSender:
                 draft.is_scheduled = True
                 self.schedule(draft)
 
+    def _send_beginnings(self) -> None:
+        self._is_beginning = False  # Before the queue is read, so that no begin() is missed.
+        drafts = [self._beginning.popleft() for _ in range(len(self._beginning))]
+        if self._timer is None:
+            self._scheduled.extend(drafts)
+            self._tick(now())
+            return
+        for draft in reversed(drafts):
+            self._make_due(draft, deque.appendleft)
+        self._start_requests()
+
     def _wake(self) -> None:
         if self._timer is None:
             self._tick(now())
@@ -75,13 +95,17 @@ class DraftSender:
         next_at = (due_at if now() < due_at + INTERVAL_MS else now()) + INTERVAL_MS
         self._timer = thread.get_loop().call_later(seconds_until(next_at), self._tick, next_at)
         for _ in range(len(self._scheduled)):
-            draft = self._scheduled.popleft()
-            if draft.token is draft and draft.scope.caller is not None and not draft.was_sent:
-                asked = draft.scope.caller.call(partial(draft.scope.cluster.authorize, False))
-                asked.add_done_callback(partial(self._on_token, draft))
-            else:
-                self._queue_of(draft).append(draft)
+            self._make_due(self._scheduled.popleft(), deque.append)
         self._start_requests()
+
+    def _make_due(
+        self, draft: DraftBuffer, add: Callable[[deque[DraftBuffer], DraftBuffer], None]
+    ) -> None:
+        if draft.token is draft and draft.scope.caller is not None and not draft.was_sent:
+            asked = draft.scope.caller.call(partial(draft.scope.cluster.authorize, False))
+            asked.add_done_callback(partial(self._on_token, draft))
+        else:
+            add(self._queue_of(draft), draft)
 
     def _queue_of(self, draft: DraftBuffer) -> deque[DraftBuffer]:
         return self._due.setdefault(draft.token, deque())

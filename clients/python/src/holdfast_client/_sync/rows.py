@@ -4,8 +4,9 @@ from typing import Generic
 
 from .. import _checks as check
 from .._cluster import Scope
+from .._histories import Histories
 from .._operation import Options, read
-from .._rows import Page, Row, load
+from .._rows import Event, Page, Row, load
 from .call import call
 
 
@@ -32,11 +33,15 @@ class Rows(Generic[Row]):
         """The first page, or the one for the `next_cursor` of another."""
         check.keywords({"cursor": cursor}, {"cursor": check.text})
         query = {name: value for name, value in self._options.items() if name not in check.READ}
-        reply = call(self._scope, read(self._path, **query, cursor=cursor), self._options)
-        rows = [load(self._kind, row) for row in reply.body["items"]]
+        operation = read(self._path, **query, cursor=cursor)
+        if self._kind is Event:
+            body = Histories.read(self._scope, operation, self._options)
+        else:
+            body = (call(self._scope, operation, self._options)).body
+        rows = [load(self._kind, row) for row in body["items"]]
         if self._is_wanted is not None:
             rows = list(filter(self._is_wanted, rows))
-        return Page(rows, reply.body["next_cursor"], reply.body.get("last_seq"))
+        return Page(rows, body["next_cursor"], body.get("last_seq"))
 
     def __iter__(self) -> Iterator[Row]:
         cursor = None
