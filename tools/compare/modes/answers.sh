@@ -28,11 +28,17 @@ measure_holdfast() {
 
 measure_node() { measure_holdfast node "$1" node "$bench/worker.js" holdfast; }
 
-measure_earlier() { WORKER_CLIENT=$work/client measure_holdfast earlier "$1" node "$bench/worker.js" holdfast; }
+measure_earlier_node() { WORKER_CLIENT=$work/client measure_holdfast earlier_node "$1" node "$bench/worker.js" holdfast; }
 
+# measure_python COUNT [NAME TREE]
 measure_python() {
     [ "$1" -le $most_python_answers ] || return 0
-    PYTHONPATH=$top/clients/python/src measure_holdfast python "$1" "$python" -B "$top/clients/python/bench/answers.py"
+    PYTHONPATH=${3:-$top}/clients/python/src measure_holdfast "${2:-python}" "$1" "$python" -B "$top/clients/python/bench/answers.py"
+}
+
+measure_earlier_python() {
+    [ -d "$work/clients/python" ] || git -C "$top" archive "$earlier_client" clients/python/src | tar -x -C "$work"
+    measure_python "$1" earlier_python "$work"
 }
 
 measure_redis() {
@@ -51,11 +57,11 @@ measure_redis() {
 print_answers() {
     local row name ours theirs
     printf '\n| %s answers at once |%s Holdfast, Node.js | Holdfast, Python | Redis, Node.js | Holdfast / Redis, Node.js |\n' "$1" \
-        "${earlier_client:+ earlier client |}"
-    echo "| --- |${earlier_client:+ --- |} --- | --- | --- | --- |"
+        "${earlier_client:+ earlier, Node.js | earlier, Python |}"
+    echo "| --- |${earlier_client:+ --- | --- |} --- | --- | --- | --- |"
     for row in "${!rows[@]}"; do
         printf '| %s |' "${rows[row]}"
-        for name in ${earlier_client:+earlier} node python redis; do
+        for name in ${earlier_client:+earlier_node earlier_python} node python redis; do
             printf ' %s |' "$([ ! -s "$work/$name-$1.figures" ] || median_and_range "$work/$name-$1.figures" $((row + 1)))"
         done
         ours=$(figure "$work/node-$1.figures" $((row + 1)))
@@ -71,13 +77,16 @@ run_answers() {
     [[ $parts != *redis* ]] || command -v redis-server >/dev/null || die 'redis-server is missing (apt-get install redis-server)'
     [[ $parts != *python* || -n $python ]] || install_python_packages
     install_client "$bench/.."
-    [ -z "$earlier_client" ] || build_earlier_client
+    [[ -z $earlier_client || $parts != *node* ]] || build_earlier_client
     describe_machine
     describe_node
     for round in $(seq "$rounds"); do
         say "round $round of $rounds"
         for count in ${answers//,/ }; do
-            for part in ${earlier_client:+earlier} ${parts//,/ }; do "measure_$part" "$count"; done
+            for part in ${parts//,/ }; do
+                [[ -z $earlier_client || $part = redis ]] || "measure_earlier_$part" "$count"
+                "measure_$part" "$count"
+            done
         done
     done
     for count in ${answers//,/ }; do print_answers "$count"; done
