@@ -126,6 +126,19 @@ static size_t n_closed(const struct journal_files *files)
     return files->n - (files->fd >= 0 ? 1 : 0);
 }
 
+/* Some file systems cannot set times. That must not stop the node: the file then keeps the time of
+ * its last write, which after a restart decides only when the file is old enough to be removed. */
+static void set_time(const struct journal_files *files, int fd, const struct file *file,
+                     const char *name)
+{
+    struct error error;
+
+    if (files_set_time(fd, file->last_ms, name, &error) != STATUS_OK) {
+        log_warn("journal", "a file in \"{file.directory}%s\" keeps this machine's time: %s",
+                 files->directory, error.text);
+    }
+}
+
 /* --- Opening --- */
 
 /* An earlier process was ended while it had this file open: keep what is whole in it. */
@@ -164,9 +177,13 @@ static enum status close_left_over(struct journal_files *files, struct file *fil
     }
     file->last_index = next - 1;
     if (status == STATUS_OK && next > file->first_index) {
+        const bool is_cut = ftruncate(fd, (off_t)file->bytes) == 0;
+
         name_of(file, false, closed);
-        if (ftruncate(fd, (off_t)file->bytes) != 0 ||
-            files_set_time(fd, file->last_ms, name, NULL) != STATUS_OK || fsync(fd) != 0 ||
+        if (is_cut) {
+            set_time(files, fd, file, name);
+        }
+        if (!is_cut || fsync(fd) != 0 ||
             renameat(files->directory_fd, name, files->directory_fd, closed) != 0 ||
             fsync(files->directory_fd) != 0) {
             status = files_error("repair the last file in", files->directory, error);
@@ -305,9 +322,7 @@ static enum status close_file(struct journal_files *files, struct error *error)
 
     name_of(file, true, name);
     name_of(file, false, closed);
-    if (files_set_time(files->fd, file->last_ms, name, error) != STATUS_OK) {
-        return error_prefix(error, "\"%s\"", files->directory);
-    }
+    set_time(files, files->fd, file, name);
     rv = file->bytes == 0 ? unlinkat(files->directory_fd, name, 0)
                           : renameat(files->directory_fd, name, files->directory_fd, closed);
     if (rv != 0) {

@@ -10,6 +10,7 @@
  *   in no order.
  * - Names, truncation and reservation of space are durable at once, ahead of the data: a file that
  *   was renamed before it was synced is there and empty.
+ * - The times of files cannot be set, and a node has to work all the same.
  *
  * It is a bad disk as well, while one of these files exists beside the backing directory:
  * BACKING.stall: writes and syncs wait; BACKING.eio: they fail; BACKING.low: 8 MiB are said to be
