@@ -600,7 +600,7 @@ const struct cli_command cli_leadership_commands[] = {
         .operands = "DATE",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "let cluster time step to the clocks after more than 7 days",
+        .summary = "let cluster time step more than 7 days",
         .text = "If the voters' clocks are more than 7 days ahead of cluster time, as after a long "
                 "stop, the cluster holds its time. This command allows the step, which expires "
                 "everything that was due in between, also recent writes with a shorter TTL.\n"

@@ -74,13 +74,35 @@ static void add_round_trip(struct table *table, const json_t *member)
     }
 }
 
-static void add_clock(struct table *table, const json_t *member)
+static bool is_in_sync(const json_t *member)
+{
+    return json_is_integer(json_object_get(member, "clock_offset_ms")) &&
+           llabs(number_of(member, "clock_offset_ms")) < 1000;
+}
+
+/* Then one line replaces the column, and the table fits into 80 columns. */
+static bool are_all_in_sync(const json_t *cluster)
+{
+    const json_t *members = json_object_get(cluster, "members");
+    size_t i;
+    json_t *member;
+
+    json_array_foreach(members, i, member)
+    {
+        if (!is_in_sync(member)) {
+            return false;
+        }
+    }
+    return json_array_size(members) > 0;
+}
+
+static void add_clock(struct table *table, const json_t *cluster, const json_t *member)
 {
     const json_int_t ms = number_of(member, "clock_offset_ms");
 
-    if (!json_is_integer(json_object_get(member, "clock_offset_ms"))) {
+    if (!json_is_integer(json_object_get(member, "clock_offset_ms")) || are_all_in_sync(cluster)) {
         table_add_string(table, "");
-    } else if (llabs(ms) < 1000) {
+    } else if (is_in_sync(member)) {
         table_add_string(table, "in sync");
     } else {
         table_add_format(table, "%+" JSON_INTEGER_FORMAT " s", ms / 1000);
@@ -138,7 +160,7 @@ static void add_member(struct table *table, const json_t *cluster, const json_t 
     cli_add_cell(table, member, "peer_address");
     cli_add_cell(table, member, "zone");
     table_add_string(table, common_version(cluster) == NULL ? text_of(member, "version") : "");
-    add_clock(table, member);
+    add_clock(table, cluster, member);
 }
 
 static void print_line(struct cli *cli, const char *name, const json_t *object, const char *member)
@@ -490,6 +512,9 @@ static void print_cluster(struct cli *cli, const json_t *cluster)
         text_append_escaped(&cli->out, slice_of_string(common_version(cluster)), TEXT_LINE);
         buffer_append_byte(&cli->out, '\n');
     }
+    if (are_all_in_sync(cluster)) {
+        buffer_append_string(&cli->out, "clocks    in sync\n");
+    }
     print_line(cli, "asked", cluster, "name");
     print_possible_loss(cli, cluster);
     buffer_append_byte(&cli->out, '\n');
@@ -587,8 +612,8 @@ const struct cli_command cli_status_commands[] = {
         .text =
             "Queries one node, and works without a leader. Warnings are printed below the "
             "table. LAG is the number of log entries that a member lacks, with the age of the "
-            "oldest, RTT is its round-trip time from the queried node, and CLOCK is how far its "
-            "clock is ahead of the majority. If there is no "
+            "oldest, and RTT is its round-trip time from the queried node. Unless all clocks are "
+            "in sync, CLOCK is how far its clock is ahead of the majority. If there is no "
             "leader, the output shows what that node may be missing, and the exit status is 5. "
             "With --all, the command "
             "queries every endpoint and member for its own view, and the exit status is 5 if "

@@ -54,6 +54,7 @@ token delete $N
 issuer show $N
 issuer delete $N
 archive list
+time accept $(date -u +%F)
 """.strip().splitlines()
 
 

@@ -293,6 +293,29 @@ static void status_tells_that_the_cluster_s_time_is_not_that_of_the_clocks(void 
     assert_null(strstr(cli_output(f), "clocks"));
 }
 
+#define CLOCKS(second_ms)                                                                          \
+    "{\"leader\":\"n1\",\"members\":[{\"name\":\"n1\",\"healthy\":true,\"clock_offset_ms\":0},"    \
+    "{\"name\":\"n2\",\"healthy\":true,\"clock_offset_ms\":" second_ms "}]}"
+
+static void status_has_a_column_of_clocks_only_if_one_differs(void **state)
+{
+    static const struct stub_step script[] = {{STUB_ANSWER, 200, JSON, CLOCKS("-999")},
+                                              {STUB_ANSWER, 200, JSON, CLOCKS("-1000")},
+                                              STUB_LAST};
+    struct cli_fixture *f = *state;
+
+    (void)cli_serve(f, script);
+    assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
+    assert_non_null(strstr(cli_output(f), "\nclocks    in sync\n"));
+    assert_null(strstr(cli_output(f), "CLOCK"));
+
+    assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
+    assert_null(strstr(cli_output(f), "\nclocks"));
+    assert_non_null(strstr(cli_output(f), "CLOCK\n"));
+    assert_non_null(strstr(cli_output(f), "  in sync\n"));
+    assert_non_null(strstr(cli_output(f), "  -1 s\n"));
+}
+
 static void status_tells_how_far_a_state_transfer_is(void **state)
 {
     static const struct stub_step script[] = {
@@ -438,6 +461,7 @@ int main(void)
         TEST(a_backup_that_does_not_end_says_why),
         TEST(status_tells_how_far_archive_and_mirror_are_behind),
         TEST(status_tells_that_the_cluster_s_time_is_not_that_of_the_clocks),
+        TEST(status_has_a_column_of_clocks_only_if_one_differs),
         TEST(status_tells_how_far_a_state_transfer_is),
         TEST(status_tells_who_holds_the_feature_level),
         TEST(status_tells_what_is_agreed_upon_and_not_so_yet),
