@@ -2,6 +2,7 @@
 
 import itertools
 import os
+import time
 from collections import defaultdict
 
 import requests
@@ -82,6 +83,8 @@ def create_target(case, query, body):
         issuer = {"issuer": name, "audience": "a", "keys": KEY, "rights": []}
         send("PUT", f"/v1/issuers/{name}", issuer)
         return {"name": name}
+    if name_of(case) == "acceptTime":
+        body["date"] = time.strftime("%Y-%m-%d", time.gmtime())
     if case.path.startswith("/v1/archives/"):
         return {"id": send("GET", "/v1/archives")["items"][0]["id"]}
     if not case.path.startswith("/v1/namespaces/"):

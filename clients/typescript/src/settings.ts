@@ -29,7 +29,10 @@ export interface HoldfastOptions {
   deadline_ms?: number
   /** Replaces the platform's HTTP client, for example with that of `expo/fetch`. */
   fetch?: Fetch
-  /** Gets each failed attempt that is retried, and each error in the background. Without it, only `HandlerStuck` is printed. */
+  /**
+   * Gets each failed attempt that is retried, and each error in the background. Without it, only `HandlerStuck`,
+   * `StepOrderChanged` and `PromptChanged` are printed.
+   */
   onError?: (error: Error) => void
   /** Runs around all attempts of each request, except for streams. */
   aroundRequest?: Hook<OutgoingRequest, Reply>

@@ -4,6 +4,8 @@ import asyncio
 import os
 import signal
 import ssl
+import time
+from pathlib import Path
 
 import launcher
 from connection import LOST, Connection, encode_request
@@ -81,6 +83,14 @@ class Node(launcher.Node):
     def freeze(self):
         self.is_frozen = True
         self._signal(signal.SIGSTOP)
+
+    def wait_frozen(self):
+        """A thread finishes its system call, such as a rename, before it stops."""
+        deadline = time.monotonic() + PATIENCE_S
+        threads = Path(f"/proc/{self.pid}/task")
+        while any("State:\tT" not in each.read_text() for each in threads.glob("*/status")):
+            require(time.monotonic() < deadline, f"{self.name} did not stop after SIGSTOP")
+            time.sleep(0.01)
 
     def thaw(self):
         self._signal(signal.SIGCONT)

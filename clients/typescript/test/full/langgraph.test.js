@@ -609,7 +609,7 @@ test('erasing a user leaves nothing of the thread, also of runs that named no us
 test('deleteIdle deletes the old threads, and can be repeated after a failure', async () => {
   let deletions = 0
   const failSecond = (url, init) =>
-    init.method === 'DELETE' && ++deletions === 2 ? Response.json({}, { status: 400 }) : fetch(url, init)
+    init.method === 'DELETE' && !String(url).includes('/clocks/') && ++deletions === 2 ? Response.json({}, { status: 400 }) : fetch(url, init)
   const hf = await emptyClient(cluster, { fetch: failSecond })
   const saver = new HoldfastSaver(hf)
   await put(saver, threadOf('old'), { text: 'x'.repeat(2000) })

@@ -36,7 +36,7 @@ test("the command line does not take a proxy's error for a rejection", async (t)
 
 for (const header of ['Set-Cookie: a=b\x01c', 'Content-Security-Policy: a;\r\n b']) {
   test(`a call succeeds if a proxy adds ${JSON.stringify(header)}`, async (t) => {
-    const head = `HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n${header}\r\nContent-Length: 2\r\n\r\n`
+    const head = `HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n${header}\r\nHoldfast-Revision: 1\r\nContent-Length: 2\r\n\r\n`
     const endpoints = await serve(t, ({ socket }) => socket.end(`${head}{}`))
     assert.deepEqual((await new Holdfast({ endpoints }).request('GET', 'items/a')).body, {})
   })
