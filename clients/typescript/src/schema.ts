@@ -252,7 +252,7 @@ export interface components {
             clock_offset_ms: number;
             /** @description The node that writes the shared archive; null if there is none. */
             archived_by: string | null;
-            /** @description Age of the oldest executed change missing from the responding node's archive. */
+            /** @description Age of the oldest change that is missing from the archive, whichever node writes it. */
             archive_lag_ms: number;
             /** @description Age of the oldest executed change missing from the mirror. */
             mirror_lag_ms: number;
