@@ -6,9 +6,10 @@
 
 #include "tests/sim/cluster.h"
 
-#define REPAIRS_DAY_MS         5000U                 /* Then what was set aside expires. */
-#define REPAIRS_LOW_DISK_BYTES (UINT64_C(128) << 20) /* Enough to repair, too little for writes.   \
-                                                      */
+/* Then what was set aside expires. */
+#define REPAIRS_DAY_MS 5000U
+/* Enough to repair, too little for writes. */
+#define REPAIRS_LOW_DISK_BYTES (UINT64_C(128) << 20)
 
 /* The node finds the damage now and restarts, or else at its next start. */
 void repairs_damage_state(struct cluster *cluster, unsigned node);
