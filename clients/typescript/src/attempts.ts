@@ -224,7 +224,7 @@ export class Attempts {
     }
 
     try {
-      const outcome = await withinMoving(attempt(), dueAt, silence_ms, this.#signal)
+      const outcome = await withinMoving(attempt(), dueAt, silence_ms, this.#cluster.nextTurn, this.#signal)
       if (outcome === ABORTED) return failure('cancelled')
       if (outcome === TIMED_OUT || outcome === undefined) {
         const limit_ms = Math.round(dueAt() - began)

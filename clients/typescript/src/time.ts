@@ -65,16 +65,25 @@ export function within<T>(
   })
 }
 
-/** Like `within`, until a time that can change. That time is read again at least every `interval_ms`. */
+/**
+ * Like `within`, until a time that can change. That time is read again at least every `interval_ms`. A busy event loop
+ * runs its timers before it reads what has arrived meanwhile, so the wait ends only after a turn that changes nothing.
+ */
 export async function withinMoving<T>(
   promise: Promise<T>,
   dueAt: () => number,
   interval_ms: number,
+  nextTurn: () => Promise<void>,
   signal?: AbortSignal,
 ): Promise<T | typeof TIMED_OUT | typeof ABORTED> {
   for (;;) {
     const outcome = await within(promise, Math.min(dueAt() - now(), interval_ms), signal)
-    if (outcome !== TIMED_OUT || now() >= dueAt()) return outcome
+    if (outcome !== TIMED_OUT) return outcome
+    const due_at = dueAt()
+    if (now() < due_at) continue
+    if (now() === due_at) return outcome // A punctual timer, as under a test's fake clock: the loop was not busy.
+    const late = await Promise.race([promise, nextTurn().then((): typeof TIMED_OUT => TIMED_OUT)])
+    if (late !== TIMED_OUT || dueAt() <= due_at) return late
   }
 }
 

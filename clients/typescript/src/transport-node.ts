@@ -86,8 +86,11 @@ export function nodeTransport(ca: string | undefined): Transport {
     let mayBeSent = IS_IMITATED
 
     request.once('socket', (socket) => {
-      if (request.reusedSocket) mayBeSent = true
-      else socket.once(isSecure ? 'secureConnect' : 'connect', () => (mayBeSent = true))
+      if (request.reusedSocket) return void (mayBeSent = true)
+      socket.once(isSecure ? 'secureConnect' : 'connect', () => (mayBeSent = true))
+      // In a busy process, each of these steps takes a turn of the event loop.
+      socket.once('lookup', onProgress).once('connect', onProgress)
+      if (isSecure) socket.once('secureConnect', onProgress)
     })
     const response = new Promise<HttpResponse>((resolve, reject) => {
       request.on('response', (message) => {

@@ -62,6 +62,19 @@ test('rule 1: the port is 7080, unless the option has a URL', async (t) => {
   assert.equal(await urlOf({}), 'https://n1:7080')
 })
 
+test('rule 2: a blocked event loop does not count as the silence of a node', async (t) => {
+  const endpoints = await serve(t, (_, response) => setTimeout(() => response.end('done'), 50))
+  // The first call is blocked before it has a connection, and the second while it waits for the response.
+  const { stdout } = await run(`
+    const hf = new Holdfast({ endpoints: '${endpoints}', onError: (error) => console.log(error.message) })
+    for (const schedule of [process.nextTick, setImmediate]) {
+      const reply = hf.request('GET', 'items/a')
+      schedule(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2200))
+      console.log((await reply).body)
+    }`)
+  assert.equal(stdout, 'done\ndone\n')
+})
+
 test('rule 3: a body is encoded once', async (t) => {
   const fake = new Fake(t)
   const [value, bytes] = [{ n: 1 }, Uint8Array.of(1)]
