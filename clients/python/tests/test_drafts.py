@@ -56,6 +56,34 @@ async def test_rule_18_drafts_share_a_request_every_50_ms_and_parts_wake_no_thre
     assert wakes == []
 
 
+@pytest.mark.parametrize(
+    ("count", "late_ms", "interval_ms"),
+    [(39, 50, 50), (40, 4, 50), (40, 50, 73), (40, 900, 73), (760, 50, 487), (800, 50, 500)],
+)
+async def test_rule_18_a_process_without_cpu_time_sends_many_drafts_less_often(
+    fake, count, late_ms, interval_ms
+):
+    async def store_all():
+        await fake.tick()
+        requests, fake.requests[:] = [*fake.requests], []
+        for request in requests:
+            request.answer(results(*[STORED] * len(request.body["drafts"])))
+        await fake.tick()
+        add(drafts, "b")
+        return sum(len(request.body["drafts"]) for request in requests)
+
+    drafts = begin(fake, count)
+    assert await store_all() == count
+    fake.loop.seconds = (50 + late_ms) / 1000
+    assert await store_all() == count
+
+    began_ms = 50 if late_ms < interval_ms else 50 + late_ms
+    await fake.tick(began_ms + interval_ms - 1 - 1000 * fake.loop.seconds)
+    assert fake.requests == []
+    await fake.tick(2)
+    assert await store_all() == count
+
+
 FOURTH = (64 << 10) - len('"from":0,"parts":[""]')
 
 

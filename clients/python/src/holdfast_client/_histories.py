@@ -8,7 +8,7 @@ of GETs.
 import asyncio
 import copy
 import math
-from dataclasses import dataclass
+from functools import partial
 from typing import Any
 from weakref import WeakKeyDictionary
 
@@ -24,13 +24,8 @@ from ._time import UPGRADE_CHECK_MS, now
 MOST_UNSHARED = 4
 BATCH_READS = 32
 
-Results = list[Any] | Unavailable  # Empty if the reads must be sent alone.
-
-
-@dataclass(frozen=True)
-class _Batch:
-    reads: list[Operation]
-    results: asyncio.Task[Results]
+# The reads of one request, by the future of their result. None says that a read must be sent alone.
+Batch = dict[asyncio.Future[Any], Operation]
 
 
 class Histories:
@@ -45,7 +40,7 @@ class AsyncHistories:
     """One for each client and event loop."""
 
     def __init__(self) -> None:
-        self._open: _Batch | None = None
+        self._open: Batch | None = None
         self._in_flight = 0
         self._batches_from = -math.inf
 
@@ -71,39 +66,45 @@ class AsyncHistories:
         has_options = any(given(options, name) is not None for name in check.READ)
         return not has_options and now() >= self._batches_from
 
-    async def _join(self, cluster: Cluster, operation: Operation) -> Any:
-        if self._open is None or len(self._open.reads) == BATCH_READS:
-            reads: list[Operation] = []
-            self._open = _Batch(reads, spawn(self._send(cluster, reads)))
-        batch, index = self._open, len(self._open.reads)
-        batch.reads.append(operation)
-        try:
-            results = await asyncio.shield(batch.results)
-        finally:
-            if self._open is batch and batch.results.done():  # It was cancelled before it began.
-                self._open = None
-        if isinstance(results, Unavailable):
-            raise copy.copy(results)
-        return results[index] if results else None
+    def _join(self, cluster: Cluster, operation: Operation) -> asyncio.Future[Any]:
+        if self._open is None or len(self._open) == BATCH_READS:
+            self._open = {}
+            sending = spawn(self._send(cluster, self._open))
+            sending.add_done_callback(partial(self._end, self._open))
+        result = asyncio.get_running_loop().create_future()
+        self._open[result] = operation
+        return result
 
-    async def _send(self, cluster: Cluster, reads: list[Operation]) -> Results:
+    async def _send(self, cluster: Cluster, batch: Batch) -> None:
         """The loop starts this after the tasks that are ready now."""
-        if self._open is not None and self._open.reads is reads:
+        if self._open is batch:
             self._open = None
-        if len(reads) == 1:
-            return []
+        if len(batch) == 1:
+            return
         try:
-            body = (await acall(Scope(cluster), transaction_of(reads), {})).body
-        except Unavailable as error:
-            return error
+            body = (await acall(Scope(cluster), transaction_of([*batch.values()]), {})).body
+        except Unavailable:
+            raise
         except HoldfastError:  # Each read gets its own error, or succeeds alone.
             body = None
         match body:
-            case {"results": list(results)} if len(results) == len(reads):
-                return results
-        # The pages are too large together, one is refused, or a proxy does not allow the request.
-        self._batches_from = now() + UPGRADE_CHECK_MS
-        return []
+            case {"results": list(results)} if len(results) == len(batch):
+                # Here and not in _end(), because each turn of a busy loop delays the first token.
+                for future, result in zip(batch, results, strict=True):
+                    if not future.done():
+                        future.set_result(result)
+            case _:  # The pages are too large together, one is refused, or a proxy forbids this.
+                self._batches_from = now() + UPGRADE_CHECK_MS
+
+    def _end(self, batch: Batch, sending: asyncio.Task[None]) -> None:
+        if self._open is batch:  # It was cancelled before it began.
+            self._open = None
+        error = None if sending.cancelled() else sending.exception()
+        for future in (each for each in batch if not each.done()):
+            if error is None:
+                future.set_result(None)
+            else:
+                future.set_exception(copy.copy(error))
 
 
 _readers: WeakKeyDictionary[object, AsyncHistories] = WeakKeyDictionary()

@@ -26,6 +26,11 @@ from . import thread
 from .draft_buffer import DraftBuffer, Update
 
 INTERVAL_MS = 50
+# Late ticks show that the process lacks CPU time. Fewer and larger requests then leave more of it
+# for starting tasks. So for every so many drafts, the interval grows by the unusual lateness.
+COSTLY_DRAFTS = 40
+USUAL_LATENESS_MS = 2
+LONGEST_INTERVAL_MS = 500
 MOST_REQUESTS = 16
 BATCH_DRAFTS = 256
 BATCH_BYTES = 256 << 10  # Without the ids. Many proxies accept only 1 MiB.
@@ -46,6 +51,7 @@ class DraftSender:
         self._due: dict[object, deque[DraftBuffer]] = {}  # Waiting for a free request, by token.
         self._is_awake = False
         self._timer: asyncio.TimerHandle | None = None
+        self._lateness_ms = 0.0  # A moving average.
         self._requests: Counter[object] = Counter()  # By token.
         self._active: set[object] = set()  # One object for each request that does not wait.
         self._batches_from = -math.inf
@@ -92,11 +98,18 @@ class DraftSender:
         if not self._scheduled:
             return
         self._is_awake = True
-        next_at = (due_at if now() < due_at + INTERVAL_MS else now()) + INTERVAL_MS
+        interval_ms = self._next_interval_ms(now() - due_at)
+        next_at = (due_at if now() < due_at + interval_ms else now()) + interval_ms
         self._timer = thread.get_loop().call_later(seconds_until(next_at), self._tick, next_at)
         for _ in range(len(self._scheduled)):
             self._make_due(self._scheduled.popleft(), deque.append)
         self._start_requests()
+
+    def _next_interval_ms(self, late_ms: float) -> float:
+        self._lateness_ms += (min(late_ms, INTERVAL_MS) - self._lateness_ms) / 2
+        unusual_ms = max(self._lateness_ms - USUAL_LATENESS_MS, 0)
+        added_ms = len(self._scheduled) // COSTLY_DRAFTS * unusual_ms
+        return min(INTERVAL_MS + added_ms, LONGEST_INTERVAL_MS)
 
     def _make_due(
         self, draft: DraftBuffer, add: Callable[[deque[DraftBuffer], DraftBuffer], None]
