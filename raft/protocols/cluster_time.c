@@ -112,8 +112,7 @@ void cluster_time_executed(struct cluster_time *time, uint64_t stamp_ms, bool is
                            uint64_t now_ms)
 {
     /* A stamp that is behind what was reached here was made before: it moves nothing. */
-    if (stamp_ms > cluster_time_now(time, now_ms) ||
-        (MUTATION(time_goes_back) && is_current && !time->is_running)) {
+    if (stamp_ms > cluster_time_now(time, now_ms) || MUTATION(time_goes_back)) {
         time->stamp_ms = stamp_ms;
         time->carry = 0;
     }
