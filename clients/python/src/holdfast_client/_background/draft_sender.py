@@ -27,7 +27,8 @@ from .draft_buffer import DraftBuffer, Update
 
 INTERVAL_MS = 50
 # Late ticks show that the process lacks CPU time. Fewer and larger requests then leave more of it
-# for starting tasks. So for every so many drafts, the interval grows by the unusual lateness.
+# for starting tasks. For each COSTLY_DRAFTS drafts in a tick, the interval grows by the average
+# lateness above USUAL_LATENESS_MS.
 COSTLY_DRAFTS = 40
 USUAL_LATENESS_MS = 2
 LONGEST_INTERVAL_MS = 500
