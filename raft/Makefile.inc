@@ -202,6 +202,6 @@ tests_unit_raft_log_test_disk_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=clock_sleep_ms
 tests_unit_raft_log_test_pointers_LDFLAGS = $(FAULTS)
 tests_unit_raft_log_test_promise_LDFLAGS = $(FAULTS)
 tests_unit_raft_log_test_segments_LDFLAGS = $(FAULTS)
-tests_unit_raft_repair_test_repair_start_LDFLAGS = $(FAULTS) -Wl,--wrap=files_space
+tests_unit_raft_repair_test_repair_start_LDFLAGS = $(FAULTS) -Wl,--wrap=files_space,--wrap=futimens
 tests_unit_raft_model_test_identity_LDFLAGS = $(FAULTS) -Wl,--wrap=setmntent
 tests_unit_raft_recovery_test_offline_faults_LDFLAGS = $(FAULTS)

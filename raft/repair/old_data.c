@@ -54,8 +54,11 @@ static enum status clean_up(struct old_data *old, const struct set_aside *aside,
     status = check_space(old, aside, &progress, error);
     switch (status == STATUS_OK ? plan_cleanup(&progress) : PLAN_KEEP) {
     case PLAN_NOTE_REPLACED:
-        log_info("repair", "this node is repaired; set-aside/ is deleted after a day");
-        return set_aside_note_replaced(directory, aside, time_ms, error);
+        status = set_aside_note_replaced(directory, aside, time_ms, error);
+        if (status == STATUS_OK) {
+            log_info("repair", "this node is repaired; set-aside/ is deleted after a day");
+        }
+        break;
     case PLAN_DELETE_DATA:
         status = set_aside_delete_data(directory, &had_data, error);
         break;

@@ -283,6 +283,11 @@ enum status set_aside_note_replaced(const char *directory, const struct set_asid
         status = files_set_time(fd, time_ms, path.text, error);
         (void)close(fd); /* Nothing was written. */
     }
+    /* With this machine's time, the file could make the data expire at once. */
+    if (fd >= 0 && status != STATUS_OK) {
+        return unlink(path.text) == 0 ? error_prefix(error, "set-aside/ stays until you delete it")
+                                      : files_error("remove", path.text, error);
+    }
     return status == STATUS_OK ? files_sync_parent(path.text, error) : status;
 }
 

@@ -47,6 +47,20 @@ enum status fake_files_space(const char *path, struct files_space *space, struct
     return STATUS_OK;
 }
 
+static bool can_set_times = true;
+
+int real_futimens(int fd, const struct timespec times[2]) __asm__("__real_futimens");
+int fake_futimens(int fd, const struct timespec times[2]) __asm__("__wrap_futimens");
+
+int fake_futimens(int fd, const struct timespec times[2])
+{
+    if (!can_set_times) {
+        errno = ENOSYS;
+        return -1;
+    }
+    return real_futimens(fd, times);
+}
+
 static int setup(void **state)
 {
     struct fixture *f = calloc(1, sizeof *f);
@@ -269,6 +283,21 @@ static void only_what_was_replaced_expires(void **state)
     assert_false(f->repair.damage.is_set);
 }
 
+static void nothing_expires_by_the_time_of_this_machine(void **state)
+{
+    struct fixture *f = *state;
+    struct set_aside aside;
+
+    expect_repair(f, DATA_PART_STATE);
+    assert_int_equal(set_aside_read(f->options.directory, &aside, NULL), STATUS_OK);
+    can_set_times = false;
+    assert_int_not_equal(set_aside_note_replaced(f->options.directory, &aside, NOW_MS, &f->error),
+                         STATUS_OK);
+    can_set_times = true;
+    assert_non_null(strstr(f->error.text, "set-aside/ stays until you delete it"));
+    assert_false(is_due(f, 2 * NOW_MS));
+}
+
 /* True if the @nth system call has failed. */
 static bool start_with_fault(struct fixture *f, unsigned nth)
 {
@@ -409,6 +438,7 @@ int main(void)
         TEST(other_cases_are_left_to_a_person),
         TEST(a_second_damage_keeps_both_copies),
         TEST(only_what_was_replaced_expires),
+        TEST(nothing_expires_by_the_time_of_this_machine),
         TEST(an_interrupted_move_continues),
         TEST(repair_off_brings_a_state_back_from_any_step),
         TEST(a_log_never_returns),
