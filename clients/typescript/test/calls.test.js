@@ -11,15 +11,14 @@ import { inspect, promisify } from 'node:util'
 
 import { Conflict, Fenced, Holdfast, HoldfastError, NotFound, OutcomeUnknown, Unavailable } from 'holdfast-client'
 
-import { Cluster, stopServer, takePort, until } from './lib/cluster.js'
+import { Cluster, KEEP_IDLE, stopServer, takePort, until } from './lib/cluster.js'
 import { Fake, problem, watch } from './lib/fake.js'
 
 const UNAUTHENTICATED = problem(401, 'unauthenticated')
 
 async function serve(t, listener) {
   const asNode = (request, response) => listener(request, response.setHeader('holdfast-revision', '0'))
-  const server = createServer(asNode).listen(0, '127.0.0.1')
-  server.keepAliveTimeout = 0 // No limit.
+  const server = createServer(KEEP_IDLE, asNode).listen(0, '127.0.0.1')
   t.after(() => stopServer(server))
   await once(server, 'listening')
   return `http://127.0.0.1:${server.address().port}`

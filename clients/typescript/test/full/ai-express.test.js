@@ -14,14 +14,14 @@ import { answerWith, chatHandler, expressChatHandler } from 'holdfast-client/ai'
 import { launchBrowser } from '../../../../tests/console/lib/browser.js'
 import { App, never, photo } from '../lib/ai-app.js'
 import { httpError, overloaded, text } from '../lib/ai-model.js'
-import { Cluster, PATIENCE_MS, stopServer, until } from '../lib/cluster.js'
+import { Cluster, KEEP_IDLE, PATIENCE_MS, stopServer, until } from '../lib/cluster.js'
 import { PACKAGE, codeOf } from '../lib/project.js'
 
 const cluster = await Cluster.start({ size: 1 })
 const hf = cluster.client({ onError() {} })
 
 async function listen(t, listener) {
-  const server = createServer(listener)
+  const server = createServer(KEEP_IDLE, listener)
   await once(server.listen(0, '127.0.0.1'), 'listening')
   t.after(() => stopServer(server))
   return `http://127.0.0.1:${server.address().port}`

@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url'
 import { HttpAgent } from '@ag-ui/client'
 import { expressAguiHandler, runWith } from 'holdfast-client/ag-ui'
 
-import { stopServer, until } from './cluster.js'
+import { KEEP_IDLE, stopServer, until } from './cluster.js'
 import { emptyClient } from './integrations.js'
 
 export const BREAK = Symbol('closes the connection')
@@ -118,7 +118,7 @@ export class App {
   }
 
   async #listen(handler) {
-    const server = createServer(handler).listen(0, '127.0.0.1')
+    const server = createServer(KEEP_IDLE, handler).listen(0, '127.0.0.1')
     await once(server, 'listening')
     this.t.after(() => stopServer(server))
     return `http://127.0.0.1:${server.address().port}/`

@@ -9,12 +9,12 @@ import { AbstractChat } from 'ai'
 import { safeId } from 'holdfast-client'
 import { HoldfastChatTransport } from 'holdfast-client/ai'
 
-import { until } from './cluster.js'
+import { KEEP_IDLE, until } from './cluster.js'
 
 /** Serves a handler of Request and Response. */
 export async function serve(handler) {
   const streams = []
-  const server = createServer(async (req, res) => {
+  const server = createServer(KEEP_IDLE, async (req, res) => {
     const { method, headers } = req
     const body = method === 'POST' ? Readable.toWeb(req) : undefined
     const response = await handler(new Request(`http://app${req.url}`, { method, headers, body, duplex: 'half' }))

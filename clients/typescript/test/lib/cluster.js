@@ -26,6 +26,12 @@ export async function until(condition) {
   throw new Error(`this did not come true: ${condition}`)
 }
 
+/**
+ * Options for an HTTP server whose client is in the same process. By default, the server closes an idle connection one
+ * second after `fetch` would. If the process is busy for that long, `fetch` reuses the connection and gets ECONNRESET.
+ */
+export const KEEP_IDLE = { keepAliveTimeout: 0 }
+
 /** Stops an HTTP server without waiting for its clients. On Node 18, `close()` does not return the server. */
 export function stopServer(server) {
   server.close()

@@ -10,7 +10,7 @@ import { json } from 'node:stream/consumers'
 
 import { Holdfast } from 'holdfast-client'
 
-import { until } from './cluster.js'
+import { KEEP_IDLE, until } from './cluster.js'
 import { TOP } from './project.js'
 
 export const inCheckout = (path) => join(TOP, path)
@@ -85,7 +85,7 @@ export async function startModel() {
   const waiting = []
   const chunk = (delta, finish_reason = null) =>
     `data: ${JSON.stringify({ choices: [{ delta, finish_reason }] })}\r\n\r\n`
-  const server = createServer(async (req, res) => {
+  const server = createServer(KEEP_IDLE, async (req, res) => {
     const number = model.requests.push({ url: req.url, authorization: req.headers.authorization, ...(await json(req)) })
     if (model.status !== 200)
       return res.writeHead(model.status, model.headers).end('{"error":{"message":"a secret detail"}}')
