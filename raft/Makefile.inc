@@ -176,6 +176,7 @@ unit_tests += \
 	tests/unit/raft/node/test_invited_node \
 	tests/unit/raft/node/test_node \
 	tests/unit/raft/node/test_removal \
+	tests/unit/raft/node/test_watcher \
 	tests/unit/raft/protocols/test_cluster_time \
 	tests/unit/raft/protocols/test_comparison \
 	tests/unit/raft/protocols/test_drafts \
@@ -202,6 +203,9 @@ tests_unit_raft_log_test_disk_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=clock_sleep_ms
 tests_unit_raft_log_test_pointers_LDFLAGS = $(FAULTS)
 tests_unit_raft_log_test_promise_LDFLAGS = $(FAULTS)
 tests_unit_raft_log_test_segments_LDFLAGS = $(FAULTS)
+tests_unit_raft_node_test_watcher_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=node_status,--wrap=node_submit,--wrap=node_change,--wrap=known_places_save \
+	-Wl,--wrap=members_read,--wrap=members_say,--wrap=members_is_drained,--wrap=store_statistics
 tests_unit_raft_repair_test_repair_start_LDFLAGS = $(FAULTS) -Wl,--wrap=files_space,--wrap=futimens
 tests_unit_raft_model_test_identity_LDFLAGS = $(FAULTS) -Wl,--wrap=setmntent
 tests_unit_raft_recovery_test_offline_faults_LDFLAGS = $(FAULTS)

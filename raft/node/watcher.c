@@ -34,7 +34,8 @@ struct watcher {
     struct buffer texts; /* What options.self borrows from. */
     struct submission announcement;
     struct member_change undrain;
-    atomic_bool is_announcing; /* One of these two is in flight. */
+    atomic_bool is_announcing;
+    atomic_bool is_undraining;
     bool ends_drain; /* Of the announcement. */
     unsigned looks;
     unsigned led_looks; /* Those at which there was a leader. */
@@ -178,8 +179,9 @@ static void on_undrained(struct message *message)
 
     if (watcher->undrain.base.status == STATUS_OK) {
         atomic_store(watcher->options.owns_drain, true);
+        log_info("node", "the leader has ended any drain from before this node's start");
     }
-    atomic_store(&watcher->is_announcing, false);
+    atomic_store(&watcher->is_undraining, false);
 }
 
 /* A node without the state cannot submit commands, possibly for hours. The leader can. */
@@ -193,9 +195,9 @@ static void ask_to_undrain(struct watcher *watcher)
     };
     CHECK(name.size < sizeof watcher->undrain.name);
     memcpy(watcher->undrain.name, name.data, name.size);
-    atomic_store(&watcher->is_announcing, true);
+    atomic_store(&watcher->is_undraining, true);
     if (node_change(watcher->options.node, &watcher->undrain) != STATUS_OK) {
-        atomic_store(&watcher->is_announcing, false); /* Busy: at the next look. */
+        atomic_store(&watcher->is_undraining, false); /* Busy: at the next look. */
     }
 }
 
@@ -206,6 +208,7 @@ static void look_at_members(struct watcher *watcher)
 {
     /* All before the table, which must not be older. */
     bool is_announcing = atomic_load(&watcher->is_announcing);
+    bool is_undraining = atomic_load(&watcher->is_undraining);
     struct outlook outlook = look_around(watcher);
     atomic_bool *owns_drain = watcher->options.owns_drain;
     struct error error;
@@ -220,14 +223,20 @@ static void look_at_members(struct watcher *watcher)
     if (outlook.has_caught_up && !is_drained) {
         atomic_store(owns_drain, true);
     }
-    if (!outlook.has_leader || is_announcing) {
+    if (!outlook.has_leader || is_undraining) {
+        return;
+    }
+    /* An announcement from before the node knew this has no result until the state has arrived. */
+    if (outlook.needs_state && !atomic_load(owns_drain)) {
+        ask_to_undrain(watcher);
+        return;
+    }
+    if (is_announcing) {
         return;
     }
     watcher->led_looks++;
-    if (outlook.needs_state && !atomic_load(owns_drain)) {
-        ask_to_undrain(watcher);
-    } else if (!members_say(watcher->options.members, &watcher->options.self) ||
-               (!atomic_load(owns_drain) && (is_drained || watcher->led_looks > BEHIND_LOOKS))) {
+    if (!members_say(watcher->options.members, &watcher->options.self) ||
+        (!atomic_load(owns_drain) && (is_drained || watcher->led_looks > BEHIND_LOOKS))) {
         announce(watcher, !atomic_load(owns_drain));
     }
 }
@@ -342,7 +351,8 @@ void watcher_close(struct watcher *watcher)
     if (watcher == NULL) {
         return;
     }
-    CHECK(watcher->stopped && !atomic_load(&watcher->is_announcing));
+    CHECK(watcher->stopped);
+    CHECK(!atomic_load(&watcher->is_announcing) && !atomic_load(&watcher->is_undraining));
     CHECK(pthread_cond_destroy(&watcher->wake) == 0);
     CHECK(pthread_mutex_destroy(&watcher->mutex) == 0);
     buffer_close(&watcher->announcement.command);

@@ -191,11 +191,13 @@ static void the_restart_with_the_state_keeps_a_new_drain_and_the_process_name(vo
     expect_soon(&f->cluster.nodes[f->leader], path, "true");
     leave_behind(f, a_follower(f));
     expect_soon(&f->cluster.nodes[f->leader], path, "false");
+    /* Until then, the node repeats its request, which would also end the next drain. */
+    expect_log_soon(node, "the leader has ended any drain");
     assert_false(cluster_log_has(node, "replacing this node's state"));
-    pause_ms(KILL_AFTER_MS); /* The node repeats its request until the leader has confirmed it. */
     member_change(&f->cluster, a_follower(f), "PATCH", target, "{\"drained\":true}");
 
     assert_caught_up(f, a_follower(f));
+    f->passed = false;
     pause_ms(KILL_AFTER_MS); /* It would have ended the drain by now. */
     expect_soon(node, path, "true");
     (void)snprintf(path, sizeof path, "/proc/%d/comm", (int)node->process.pid);
@@ -203,6 +205,7 @@ static void the_restart_with_the_state_keeps_a_new_drain_and_the_process_name(vo
     assert_non_null(name);
     assert_string_equal(fgets(target, sizeof target, name), "holdfastd\n");
     assert_int_equal(fclose(name), 0);
+    f->passed = true;
 }
 
 static int setup_transfer_of_seconds(void **state)
