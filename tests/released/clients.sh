@@ -14,12 +14,13 @@ check_out() {
     local packages
     mkdir "$2"
     git -C "$top" archive "$1" | tar -x -C "$2"
-    for packages in build-python node_modules clients/typescript/node_modules; do
-        ln -s "$top/$packages" "$2/$packages"
+    for packages in build-python node_modules clients/typescript/{,test/ai-versions/}node_modules; do
+        [ ! -d "$(dirname "$2/$packages")" ] || ln -s "$top/$packages" "$2/$packages"
     done
     # Some tests read earlier releases from the history, and use the programs that the other tests have built from it.
     git init -q "$2"
     (cd "$top" && realpath "$(git rev-parse --git-path objects)") >"$2/.git/objects/info/alternates"
+    git -C "$2" update-ref HEAD "$1" # A test installs the library from a Git URL.
     [ ! -e "$2/tests/released/build" ] || printf '#!/bin/bash\nexec %q "$@"\n' "$top/tests/released/build" >"$2/tests/released/build"
     # This case starts no node. It counts errors exactly, and a pause of 2 s on a busy machine adds one.
     sed -i "s/^test('rule 14: the client prints nothing/test.skip('rule 14: the client prints nothing/" \
