@@ -226,7 +226,7 @@ static void look_at_members(struct watcher *watcher)
     if (!outlook.has_leader || is_undraining) {
         return;
     }
-    /* An announcement from before the node knew this has no result until the state has arrived. */
+    /* Do not wait for a pending announcement: without the state, the node cannot execute it. */
     if (outlook.needs_state && !atomic_load(owns_drain)) {
         ask_to_undrain(watcher);
         return;
