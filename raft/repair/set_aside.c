@@ -272,23 +272,27 @@ enum status set_aside_undo(const char *directory, const struct set_aside *aside,
 
 /* --- Deleting --- */
 
+/* The marker gets its name only after its time is on disk. With this machine's time, it could make
+ * the data expire at once. */
 enum status set_aside_note_replaced(const char *directory, const struct set_aside *aside,
                                     uint64_t time_ms, struct error *error)
 {
-    const struct path path = replaced_path(directory, aside);
-    const int fd = open(path.text, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    enum status status = fd < 0 ? files_error("create", path.text, error) : STATUS_OK;
+    const struct path marker = replaced_path(directory, aside);
+    const struct path temporary = path_of(marker.text, ".new", "");
+    const int fd = open(temporary.text, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    enum status status;
 
-    if (fd >= 0) {
-        status = files_set_time(fd, time_ms, path.text, error);
-        (void)close(fd); /* Nothing was written. */
+    if (fd < 0) {
+        return files_error("create", temporary.text, error);
     }
-    /* With this machine's time, the file could make the data expire at once. */
-    if (fd >= 0 && status != STATUS_OK) {
-        return unlink(path.text) == 0 ? error_prefix(error, "set-aside/ stays until you delete it")
-                                      : files_error("remove", path.text, error);
+    status = files_set_time(fd, time_ms, temporary.text, error);
+    if (status != STATUS_OK) {
+        status = error_prefix(error, "set-aside/ stays until you delete it");
+    } else if (fsync(fd) != 0) {
+        status = files_error("sync", temporary.text, error);
     }
-    return status == STATUS_OK ? files_sync_parent(path.text, error) : status;
+    (void)close(fd); /* Nothing was written. */
+    return status == STATUS_OK ? move(temporary, marker, error) : status;
 }
 
 enum status set_aside_delete_data(const char *directory, bool *had_data, struct error *error)

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -48,12 +49,16 @@ enum status fake_files_space(const char *path, struct files_space *space, struct
 }
 
 static bool can_set_times = true;
+static bool exits_before_setting_times;
 
 int real_futimens(int fd, const struct timespec times[2]) __asm__("__real_futimens");
 int fake_futimens(int fd, const struct timespec times[2]) __asm__("__wrap_futimens");
 
 int fake_futimens(int fd, const struct timespec times[2])
 {
+    if (exits_before_setting_times) {
+        _exit(0);
+    }
     if (!can_set_times) {
         errno = ENOSYS;
         return -1;
@@ -298,6 +303,30 @@ static void nothing_expires_by_the_time_of_this_machine(void **state)
     assert_false(is_due(f, 2 * NOW_MS));
 }
 
+static void a_crash_leaves_no_marker_with_the_time_of_this_machine(void **state)
+{
+    struct fixture *f = *state;
+    struct set_aside aside;
+    int exit_status;
+    pid_t child;
+
+    expect_repair(f, DATA_PART_STATE);
+    assert_int_equal(set_aside_read(f->directory, &aside, NULL), STATUS_OK);
+    child = fork();
+    assert_true(child >= 0);
+    if (child == 0) {
+        exits_before_setting_times = true;
+        _exit(set_aside_note_replaced(f->directory, &aside, NOW_MS, NULL) == STATUS_OK ? 1 : 2);
+    }
+    assert_int_equal(waitpid(child, &exit_status, 0), child);
+    assert_int_equal(exit_status, 0);
+    assert_false(is_due(f, 2 * NOW_MS));
+
+    assert_int_equal(set_aside_note_replaced(f->directory, &aside, NOW_MS, NULL), STATUS_OK);
+    assert_false(is_due(f, NOW_MS + SET_ASIDE_KEEP_MS - 1));
+    assert_true(is_due(f, NOW_MS + SET_ASIDE_KEEP_MS));
+}
+
 /* True if the @nth system call has failed. */
 static bool start_with_fault(struct fixture *f, unsigned nth)
 {
@@ -439,6 +468,7 @@ int main(void)
         TEST(a_second_damage_keeps_both_copies),
         TEST(only_what_was_replaced_expires),
         TEST(nothing_expires_by_the_time_of_this_machine),
+        TEST(a_crash_leaves_no_marker_with_the_time_of_this_machine),
         TEST(an_interrupted_move_continues),
         TEST(repair_off_brings_a_state_back_from_any_step),
         TEST(a_log_never_returns),
