@@ -8,14 +8,14 @@ import { test } from 'node:test'
 
 import { Holdfast } from 'holdfast-client'
 
-import { Cluster, stopServer } from './lib/cluster.js'
+import { Cluster, KEEP_IDLE, stopServer } from './lib/cluster.js'
 
 const cluster = await Cluster.start({ size: 1 })
 const direct = cluster.client()
 
 /** `onRequest` and `onResponse` may change their argument. With `answer`, the proxy responds by itself. */
 async function behind(t, { onRequest, onResponse, answer, buffers }) {
-  const server = createServer((incoming, outgoing) => {
+  const server = createServer(KEEP_IDLE, (incoming, outgoing) => {
     if (answer) return answer(outgoing)
     const sent = { method: incoming.method, path: incoming.url, headers: { ...incoming.headers } }
     onRequest?.(sent)

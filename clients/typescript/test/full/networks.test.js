@@ -10,14 +10,15 @@ import { promisify } from 'node:util'
 
 import { Holdfast } from 'holdfast-client'
 
-import { Cluster, PATIENCE_MS, stopServer, takePort } from '../lib/cluster.js'
+import { Cluster, KEEP_IDLE, PATIENCE_MS, stopServer, takePort } from '../lib/cluster.js'
 import { PACKAGE, Project } from '../lib/project.js'
 
 const run = promisify(execFile)
 const cli = (...words) => run(join(dirname(process.env.HOLDFASTD), 'holdfast'), words)
 
 async function serve(t, listener) {
-  const server = createServer((request, response) => listener(request, response, stop)).listen(0, '127.0.0.1')
+  const server = createServer(KEEP_IDLE, (request, response) => listener(request, response, stop))
+  server.listen(0, '127.0.0.1')
   const stop = () => stopServer(server)
   t.after(stop)
   await once(server, 'listening')
