@@ -375,7 +375,7 @@ void agreement_peer_absent(struct agreement *agreement, uint64_t peer_id, uint64
     agreement_observe(agreement);
     if (!agreement->is_closing && succession_begin(&agreement->succession, &agreement->roster,
                                                    &agreement->view, peer_id, now_ms)) {
-        succession_tick(&agreement->succession, agreement->seam, now_ms);
+        succession_tick(&agreement->succession, agreement->seam, &agreement->view, now_ms);
     }
 }
 

@@ -1,6 +1,8 @@
 #include "raft/protocols/succession.h"
 
 #define MIN_NEXT_MS 50u
+/* Messages that a leader sent before it exited may still arrive for this long. */
+#define IN_FLIGHT_MS 500U
 
 /* An election takes one round trip, and its result reaches the others after half of another. */
 static uint64_t next_ms(const struct roster *roster)
@@ -42,12 +44,17 @@ bool succession_begin(struct succession *succession, struct roster *roster,
         return false;
     }
     succession->absent_leader = peer;
+    succession->absent_ms = now_ms;
     succession->stand_ms = now_ms + place * next_ms(roster);
     return true;
 }
 
-void succession_tick(struct succession *succession, struct seam *seam, uint64_t now_ms)
+void succession_tick(struct succession *succession, struct seam *seam, const struct seam_view *view,
+                     uint64_t now_ms)
 {
+    if (view->heard_ms > succession->absent_ms + IN_FLIGHT_MS) {
+        succession->absent_leader = 0;
+    }
     if (succession->absent_leader != 0 && now_ms >= succession->stand_ms &&
         seam_stand(seam, succession->absent_leader) != STATUS_BUSY) {
         succession->absent_leader = 0;

@@ -4,8 +4,10 @@
  * 2. The voter with the lowest id stands for election, without waiting as usual.
  * 3. If nobody leads after two round trips (at least 50 ms), the next id stands, and so on.
  *
- * If none of them is elected, as its log is too short, the usual timeouts decide. If the leader
- * lives after all, it is replaced without need, which costs writes some milliseconds.
+ * If none of them is elected, as its log is too short, the usual timeouts decide.
+ *
+ * The leader may be alive after all. A voter that still hears from it after half a second gives up
+ * its turn. A voter whose turn comes earlier causes an unnecessary election.
  *
  * The consensus thread. */
 #ifndef HOLDFAST_RAFT_SUCCESSION_H
@@ -18,6 +20,7 @@
 struct succession {
     /* Private. */
     uint64_t absent_leader; /* 0: nothing is to be done. */
+    uint64_t absent_ms;     /* When its address refused the connection. */
     uint64_t stand_ms;      /* When this node stands for election, unless another one leads. */
 };
 
@@ -27,6 +30,7 @@ bool succession_begin(struct succession *succession, struct roster *roster,
                       const struct seam_view *view, uint64_t peer, uint64_t now_ms);
 
 /* Stand for election if it is this node's turn. */
-void succession_tick(struct succession *succession, struct seam *seam, uint64_t now_ms);
+void succession_tick(struct succession *succession, struct seam *seam, const struct seam_view *view,
+                     uint64_t now_ms);
 
 #endif

@@ -8,6 +8,8 @@
 
 #include "base/os/log.h"
 #include "raft/model/status.h"
+#include "storage/schema/feature.h"
+#include "tests/sim/cluster_private.h"
 #include "tests/sim/fixture.h"
 
 /* What it was sent in the term before could be taken twice in the same one. */
@@ -110,6 +112,52 @@ static void a_leader_whose_process_ended_is_replaced_at_once(void **state)
     sim_fixture_close(&f);
 }
 
+/* The follower with the highest id. */
+static struct node *last_in_line(struct cluster *cluster, unsigned leader)
+{
+    struct node *last = &cluster->nodes[leader == 0 ? 1 : 0];
+
+    for (unsigned i = 0; i < cluster_size(cluster); i++) {
+        if (i != leader && cluster->nodes[i].id > last->id) {
+            last = &cluster->nodes[i];
+        }
+    }
+    return last;
+}
+
+/* A proxy that restarts also refuses connections. At this distance, the turn comes after 1.2 s. */
+static void a_leader_that_keeps_sending_outlasts_a_refused_connection(void **state)
+{
+    const struct cluster_options options = {
+        .n_nodes = 5,
+        .feature_level = FEATURE_LEVEL,
+        .has_churn = true,
+        .has_no_operators = true,
+        .client_period_ms = 100,
+        .snapshot_threshold_bytes = MANY_BYTES,
+        .distance = {.mbit_per_s = 100,
+                     .region_of = {0, 1, 2, 0, 1},
+                     .round_trip_ms = {0, 200, 200}},
+    };
+    struct sim_fixture f = sim_fixture_open_with(&options);
+    struct node *last;
+    unsigned leader;
+    uint64_t term;
+
+    (void)state;
+    cluster_calm(f.cluster);
+    cluster_run(f.cluster, 10000);
+    leader = sim_fixture_run_to_leader(&f, 0, 0);
+    term = cluster_term(f.cluster, leader);
+    last = last_in_line(f.cluster, leader);
+
+    agreement_peer_absent(last->agreement, f.cluster->nodes[leader].id, sim_now_ms(f.sim));
+    cluster_run(f.cluster, 5000);
+    assert_int_equal(cluster_term(f.cluster, last->number), term);
+    assert_int_equal(cluster_leader(f.cluster), leader);
+    sim_fixture_close(&f);
+}
+
 /* Each would be written to its disk. One stands for election at once, and then the other one dies.
  */
 static void a_node_that_is_left_alone_begins_no_more_terms(void **state)
@@ -198,6 +246,7 @@ int main(void)
         cmocka_unit_test(restarted_nodes_are_behind_until_they_have_all_earlier_writes),
         cmocka_unit_test(writes_go_on_soon_after_the_leader_died),
         cmocka_unit_test(a_leader_whose_process_ended_is_replaced_at_once),
+        cmocka_unit_test(a_leader_that_keeps_sending_outlasts_a_refused_connection),
         cmocka_unit_test(a_node_that_is_left_alone_begins_no_more_terms),
         cmocka_unit_test(a_leader_that_leaves_hands_over_at_once),
         cmocka_unit_test(a_leader_with_a_slow_disk_hands_over),
