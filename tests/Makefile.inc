@@ -390,9 +390,10 @@ unit_tests += \
 
 # The part "sim": programs with long or random runs, the longest first.
 sim_tests = \
+	tests/sim/test_false_alarms \
+	tests/sim/test_repairs \
 	tests/sim/test_sim \
 	tests/sim/test_zones \
-	tests/sim/test_repairs \
 	tests/sim/test_lost_disks \
 	tests/sim/test_temporary \
 	tests/sim/test_distance
@@ -437,6 +438,7 @@ tests_sim_sim_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_backlog_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_damage_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_distance_LDADD = tests/sim/libsim.a $(LDADD)
+tests_sim_test_false_alarms_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_leaders_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_leases_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_link_LDADD = tests/sim/libsim.a $(LDADD)

@@ -30,7 +30,7 @@ jobs:
           ${{ fromJSON((github.event_name == 'schedule' || inputs.full) && '["full"]'
           || '["checks", "clients", "deploy", "faults", "interop", "manual"]') }}
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ matrix.suite == 'full' && 300 || 90 }}
+    timeout-minutes: ${{ matrix.suite == 'full' && 360 || 90 }}
     env:
       XDG_CACHE_HOME: /var/cache/tests
       CCACHE_DIR: /var/cache/tests/ccache

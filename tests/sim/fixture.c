@@ -60,3 +60,18 @@ uint64_t sim_fixture_acknowledged(const struct sim_fixture *f)
     cluster_counts(f->cluster, &counts);
     return counts.acknowledged;
 }
+
+struct cluster_counts sim_fixture_run_seeds(enum run_kind kind, unsigned n)
+{
+    struct cluster_counts counts = {.acknowledged = 0};
+
+    for (unsigned seed = 1; seed <= n; seed++) {
+        struct run run = {.seed = seed, .kind = kind};
+
+        if (!run_seed(&run)) {
+            fail_msg("seed %u: %s", seed, run.failure);
+        }
+        run_add_counts(&counts, &run.counts);
+    }
+    return counts;
+}
