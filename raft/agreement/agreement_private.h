@@ -215,6 +215,8 @@ void agreement_watch_lag(struct agreement *agreement);
 /* --- agreement_protocols.c --- */
 
 void agreement_open_leases(struct agreement *agreement);
+/* Tell the leader what was renewed. Returns false if that could not be sent. */
+bool agreement_send_renewals(struct agreement *agreement);
 /* Tell the leader what was renewed; as the leader, propose what has ended. */
 void agreement_flush_leases(struct agreement *agreement);
 /* As the leader: must reads that begin now wait for the end of leases that is under way? */

@@ -28,7 +28,7 @@ static void propose_due(struct agreement *agreement)
     buffer_close(&command);
 }
 
-void agreement_flush_leases(struct agreement *agreement)
+bool agreement_send_renewals(struct agreement *agreement)
 {
     struct renewals_view view = {
         .is_leader = agreement->view.state == SEAM_LEADER,
@@ -37,14 +37,22 @@ void agreement_flush_leases(struct agreement *agreement)
     };
 
     if (agreement->options.take_due == NULL) {
-        return;
+        return true;
     }
-    view.reaches_leader = roster_reaches_leader(&agreement->roster, &agreement->view);
+    /* A node that is catching up also reads from a leader that is not in its configuration yet. */
+    view.reaches_leader =
+        view.is_leader ||
+        (view.leader_id != 0 && roster_link(&agreement->roster, view.leader_id)->is_up);
     if (view.reaches_leader) {
         view.connection = roster_leader_connection(&agreement->roster, &agreement->view);
     }
-    renewals_flush(&agreement->renewals, &view, agreement->now_ms);
-    if (view.is_leader) {
+    return renewals_flush(&agreement->renewals, &view, agreement->now_ms);
+}
+
+void agreement_flush_leases(struct agreement *agreement)
+{
+    (void)agreement_send_renewals(agreement); /* The next turn tries again. */
+    if (agreement->options.take_due != NULL && agreement->view.state == SEAM_LEADER) {
         propose_due(agreement);
     }
 }

@@ -8,6 +8,10 @@ bool agreement_send_read(void *data, uint64_t peer, const struct frame *frame)
 {
     struct agreement *agreement = data;
 
+    /* The read may confirm a poll, so it must not overtake that poll's renewal. */
+    if (frame->type == FRAME_READ_ASK && !agreement_send_renewals(agreement)) {
+        return false;
+    }
     if (frame->read.accepted) {
         seam_await_commit(agreement->seam, peer, frame->read.index);
     }

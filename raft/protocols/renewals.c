@@ -92,9 +92,10 @@ void renewals_init(struct renewals *renewals, const struct renewals_options *opt
     *renewals = (struct renewals){.options = *options};
 }
 
-void renewals_flush(struct renewals *renewals, const struct renewals_view *view, uint64_t now_ms)
+bool renewals_flush(struct renewals *renewals, const struct renewals_view *view, uint64_t now_ms)
 {
     struct buffer *untold = &renewals->untold;
+    bool is_told = false;
 
     renewals->options.take(renewals->options.data, untold);
     if (view->reaches_leader) {
@@ -102,10 +103,12 @@ void renewals_flush(struct renewals *renewals, const struct renewals_view *view,
         if (untold->size > 0 && send_renewals(renewals, view, buffer_slice(untold))) {
             note_told(renewals, now_ms);
         }
+        is_told = untold->size == 0;
     }
     if (untold->size > MAX_UNTOLD_BYTES) {
         buffer_clear(untold);
     }
+    return is_told;
 }
 
 void renewals_hear(struct renewals *renewals, const struct frame_leases *leases)

@@ -46,8 +46,9 @@ struct renewals {
 
 void renewals_init(struct renewals *renewals, const struct renewals_options *options);
 
-/* The end of a loop turn: tell the leader, which may be this node, what was renewed here. */
-void renewals_flush(struct renewals *renewals, const struct renewals_view *view, uint64_t now_ms);
+/* Tell the leader, which may be this node, what was renewed here. Returns false unless everything
+ * has been sent on the current connection; no read may ask the leader then. */
+bool renewals_flush(struct renewals *renewals, const struct renewals_view *view, uint64_t now_ms);
 
 /* As the leader: these leases were renewed, on any node. */
 void renewals_hear(struct renewals *renewals, const struct frame_leases *leases);

@@ -168,6 +168,8 @@ unsigned cluster_last_flags(const struct cluster *cluster);
 
 /* With a crowd: are all registered? From then on, they poll three times in a lease. */
 bool cluster_crowd_is_complete(const struct cluster *cluster);
+/* Is the first group of instances waiting for the response to a poll? */
+bool cluster_crowd_is_polling(const struct cluster *cluster);
 /* They poll no more; or once more, up to @late_ms after their leases should have ended. */
 void cluster_silence_crowd(struct cluster *cluster);
 void cluster_end_crowd(struct cluster *cluster, unsigned late_ms);

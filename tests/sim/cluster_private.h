@@ -296,6 +296,8 @@ void workers_close(struct cluster *cluster);
 /* A command is executed for the first time. False if it is not on agents or tasks. */
 bool workers_executed(struct cluster *cluster, uint64_t index, const struct command *command,
                       struct slice result);
+/* A leader has received these renewals. */
+void workers_renewed(struct cluster *cluster, const uint64_t *epochs, uint32_t n);
 
 /* crowd.c */
 void crowd_open(struct cluster *cluster);

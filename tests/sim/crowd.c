@@ -256,6 +256,11 @@ bool cluster_crowd_is_complete(const struct cluster *cluster)
     return find(cluster->crowd, 0) == NULL;
 }
 
+bool cluster_crowd_is_polling(const struct cluster *cluster)
+{
+    return cluster->crowd->groups[0].is_waiting;
+}
+
 void cluster_silence_crowd(struct cluster *cluster)
 {
     for (unsigned i = 0; i < cluster->crowd->n_members / GROUP; i++) {

@@ -41,7 +41,7 @@ static void run(struct fixture *f, uint64_t ms)
     assert_false(sim_has_failed(f->sim));
 }
 
-static struct fixture open_crowd(unsigned n_nodes, unsigned n_leases)
+static struct fixture open_crowd_at(unsigned n_nodes, unsigned n_leases, struct distance distance)
 {
     const struct cluster_options options = {.n_nodes = n_nodes,
                                             .has_churn = true, /* So the feature level rises. */
@@ -50,7 +50,8 @@ static struct fixture open_crowd(unsigned n_nodes, unsigned n_leases)
                                             .snapshot_threshold_bytes = MANY_BYTES,
                                             .has_state = true,
                                             .has_workers = true,
-                                            .crowd = n_leases};
+                                            .crowd = n_leases,
+                                            .distance = distance};
     struct fixture f;
 
     f.sim = sim_open(4711);
@@ -62,6 +63,11 @@ static struct fixture open_crowd(unsigned n_nodes, unsigned n_leases)
     assert_true(cluster_crowd_is_complete(f.cluster));
     run(&f, 5000);
     return f;
+}
+
+static struct fixture open_crowd(unsigned n_nodes, unsigned n_leases)
+{
+    return open_crowd_at(n_nodes, n_leases, (struct distance){0});
 }
 
 static void close_crowd(struct fixture *f)
@@ -141,6 +147,30 @@ static void no_renewal_is_lost_with_a_connection(void **state)
     close_crowd(&f);
 }
 
+/* A renewal and its read are lost together, and are repeated while the lease is ending. */
+static void a_repeated_read_does_not_overtake_its_renewal(void **state)
+{
+    const struct distance distance = {
+        .mbit_per_s = 100, .region_of = {0, 1, 2}, .round_trip_ms = {0, 100, 100}};
+
+    (void)state;
+    for (unsigned late_ms = 20; late_ms <= LATE_MS / 2; late_ms += 10) {
+        struct fixture f = open_crowd_at(3, 100, distance);
+        const unsigned leader = leader_of(&f);
+
+        assert_false(cluster_crowd_is_polling(f.cluster));
+        cluster_end_crowd(f.cluster, late_ms);
+        while (!cluster_crowd_is_polling(f.cluster)) {
+            run(&f, 1);
+        }
+        cluster_break_connection(f.cluster, leader, (leader + 1) % 3);
+        cluster_break_connection(f.cluster, leader, (leader + 2) % 3);
+        run(&f, WATCH_MS / 2);
+        assert_int_equal(ended(&f), 100);
+        close_crowd(&f);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -148,6 +178,7 @@ int main(void)
         cmocka_unit_test(no_lease_is_lost_while_leaders_die),
         cmocka_unit_test(a_late_poll_that_is_answered_is_good_for_a_whole_lease),
         cmocka_unit_test(no_renewal_is_lost_with_a_connection),
+        cmocka_unit_test(a_repeated_read_does_not_overtake_its_renewal),
     };
 
     log_configure(LOG_ERROR, LOG_FORMAT_TEXT);

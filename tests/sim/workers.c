@@ -7,6 +7,7 @@
  * - a task is completed once, with the epoch that it was given last;
  * - a step is stored once, by the worker that has the task, and a wait takes one signal;
  * - a task is not suspended after its signal, and a worker learns of all records;
+ * - a poll is answered only after a leader has received its renewal;
  * - a lease does not end before its time after the last poll that was answered, unless that saw its
  *   end. */
 #include <inttypes.h>
@@ -45,6 +46,7 @@ struct worker {
     uint64_t epoch;       /* Of its registration; 0: it has none. */
     uint64_t lease_ms;    /* Its lease lasts until then, at least, ... */
     uint64_t lease_index; /* ... but for what was executed up to this index. */
+    bool is_heard;        /* A leader has received a renewal since its last poll began. */
     unsigned task;        /* That it works on; MAX_TASKS: none. */
     uint64_t task_epoch;
     bool is_waiting; /* For an answer. */
@@ -342,6 +344,17 @@ static void take(struct worker *worker, struct node *node)
     submit(begin_errand(worker, node), &operation, on_polled);
 }
 
+void workers_renewed(struct cluster *cluster, const uint64_t *epochs, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        for (unsigned j = 0; j < WORKERS; j++) {
+            struct worker *worker = &cluster->workers->workers[j];
+
+            worker->is_heard |= worker->epoch == epochs[i];
+        }
+    }
+}
+
 /* The leader has heard of it: the lease is good for its time. */
 static void on_confirmed(struct message *message)
 {
@@ -353,6 +366,8 @@ static void on_confirmed(struct message *message)
     worker->is_waiting = false;
     node->n_out--;
     if (is_confirmed) {
+        SIM_EXPECT(worker->cluster->sim, worker->is_heard,
+                   "node %u confirms a poll whose renewal no leader has received", node->number);
         worker->lease_ms = errand->sent_ms + LEASE_MS;
         worker->lease_index = errand->ticket.index;
     }
@@ -366,6 +381,7 @@ static void start_poll(struct worker *worker, struct node *node)
 {
     struct errand *errand = begin_errand(worker, node);
 
+    worker->is_heard = false;
     buffer_append(&node->renewals, &worker->epoch, sizeof worker->epoch);
     errand->ticket.base.kind = NODE_REQUEST_READ;
     errand->ticket.base.message.deliver = on_confirmed;

@@ -19,6 +19,7 @@ struct fixture {
     uint64_t n_leases; /* Each is renewed once in each turn. */
     uint64_t n_sent;   /* Renewals in the last turn, ... */
     uint64_t sum_sent; /* ... and the sum of their epochs. */
+    bool is_refusing;  /* The connection accepts no frame. */
 };
 
 static void on_take_renewals(void *data, struct buffer *epochs)
@@ -37,6 +38,9 @@ static bool on_send(void *data, uint64_t peer, const struct frame *frame)
 
     assert_int_equal(peer, LEADER);
     assert_true(FRAME_HEADER_BYTES + reader.rest.size < LIMIT_FRAME_BYTES);
+    if (f->is_refusing) {
+        return false;
+    }
     while (reader.rest.size > 0 && !reader.failed) {
         f->sum_sent += wire_get_u64(&reader);
         f->n_sent++;
@@ -67,12 +71,12 @@ static int teardown(void **state)
     return 0;
 }
 
-static void turn(struct fixture *f)
+static bool turn(struct fixture *f)
 {
     f->n_sent = 0;
     f->sum_sent = 0;
     f->now_ms += 1000;
-    renewals_flush(&f->renewals, &f->view, f->now_ms);
+    return renewals_flush(&f->renewals, &f->view, f->now_ms);
 }
 
 static void more_renewals_than_a_frame_holds_all_reach_the_leader(void **state)
@@ -102,6 +106,24 @@ static void renewals_do_not_pile_up_while_connections_keep_breaking(void **state
     }
 }
 
+static void reads_wait_until_the_renewals_are_sent(void **state)
+{
+    struct fixture *f = *state;
+
+    f->n_leases = 3;
+    f->view.reaches_leader = false;
+    assert_false(turn(f));
+
+    f->n_leases = 0;
+    f->view.reaches_leader = true;
+    f->is_refusing = true;
+    assert_false(turn(f));
+
+    f->is_refusing = false;
+    assert_true(turn(f));
+    assert_int_equal(f->n_sent, 3);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -109,6 +131,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(more_renewals_than_a_frame_holds_all_reach_the_leader),
         TEST(renewals_do_not_pile_up_while_connections_keep_breaking),
+        TEST(reads_wait_until_the_renewals_are_sent),
     };
 
     return cmocka_run_group_tests_name("renewals", tests, NULL, NULL);
