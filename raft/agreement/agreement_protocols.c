@@ -22,8 +22,12 @@ static void propose_due(struct agreement *agreement)
         return;
     }
     if (agreement->options.take_due(agreement->options.data, &command)) {
-        renewals_proposed_due(&agreement->renewals,
-                              agreement_propose_encoded(agreement, buffer_slice(&command)));
+        uint64_t sequence = agreement_propose_encoded(agreement, buffer_slice(&command));
+
+        /* If a full queue has refused this bundle, reads must still wait for the previous one. */
+        if (batch_has(&agreement->batch, sequence)) {
+            renewals_proposed_due(&agreement->renewals, sequence);
+        }
     }
     buffer_close(&command);
 }

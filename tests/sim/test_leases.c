@@ -9,9 +9,10 @@
 #include <cmocka.h>
 
 #include "base/os/log.h"
+#include "raft/agreement/agreement_private.h"
 #include "storage/schema/feature.h"
 #include "tests/lib/base/patience.h"
-#include "tests/sim/cluster.h"
+#include "tests/sim/cluster_private.h"
 
 #define ROUNDS     12u
 #define MANY_BYTES (64u << 20)
@@ -171,6 +172,34 @@ static void a_repeated_read_does_not_overtake_its_renewal(void **state)
     }
 }
 
+static void slow_followers(struct fixture *f, unsigned leader, unsigned ms)
+{
+    cluster_slow_disk(f->cluster, (leader + 1) % 3, ms);
+    cluster_slow_disk(f->cluster, (leader + 2) % 3, ms);
+}
+
+/* Nothing commits, so the leader's queue fills up after it has accepted the end of some leases. */
+static void a_refused_end_of_leases_does_not_hide_an_accepted_one(void **state)
+{
+    struct fixture f = open_crowd(3, 2000);
+    const unsigned leader = leader_of(&f);
+    struct proposer *proposer = &f.cluster->nodes[leader].agreement->proposer;
+    const uint64_t max_bytes = proposer->max_bytes;
+
+    (void)state;
+    cluster_end_crowd(f.cluster, 2500);
+    run(&f, 4000);
+    slow_followers(&f, leader, 4500);
+    run(&f, 2400);
+    proposer->max_bytes = proposer->bytes;
+    run(&f, 2000);
+    proposer->max_bytes = max_bytes;
+    slow_followers(&f, leader, 0);
+    run(&f, WATCH_MS);
+    assert_true(ended(&f) >= 2000); /* An end that is proposed again counts twice. */
+    close_crowd(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -179,6 +208,7 @@ int main(void)
         cmocka_unit_test(a_late_poll_that_is_answered_is_good_for_a_whole_lease),
         cmocka_unit_test(no_renewal_is_lost_with_a_connection),
         cmocka_unit_test(a_repeated_read_does_not_overtake_its_renewal),
+        cmocka_unit_test(a_refused_end_of_leases_does_not_hide_an_accepted_one),
     };
 
     log_configure(LOG_ERROR, LOG_FORMAT_TEXT);
