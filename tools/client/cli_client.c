@@ -45,6 +45,7 @@ struct failure {
     enum cli_exit code;
     bool was_answered;
     bool was_late; /* The last attempt ran out of time. */
+    bool was_foreign; /* The reason is a response that did not come from a node. */
 };
 
 /* --- One attempt --- */
@@ -232,8 +233,12 @@ static void note_failure(const struct client *client, const struct client_reques
     if (!is_answered && failure->was_answered && error->status != STATUS_TOO_LARGE) {
         return; /* What a node said says more. */
     }
+    if (failure->was_late && failure->was_foreign) {
+        return; /* The deadline may have interrupted this attempt. */
+    }
     buffer_clear(&failure->reason);
     failure->was_answered = is_answered;
+    failure->was_foreign = !is_answered && error->status == STATUS_MISMATCH;
     if (is_answered) {
         problem_append(&failure->reason, answer->status, buffer_slice(&answer->body),
                        &request->subject);

@@ -30,6 +30,8 @@ export interface Failure {
   problem: Partial<Problem>
   /** The node may have executed the request. */
   isUncertain: boolean
+  /** The response did not arrive in time. */
+  isTimeout?: boolean
   retry_after_ms?: number
   cause?: unknown
 }
@@ -230,7 +232,8 @@ export class Attempts {
         const limit_ms = Math.round(dueAt() - began)
         this.#limit_ms = Math.min(2 * this.#limit_ms, LONGEST_LIMIT_MS)
         this.#ms_per_kib = Math.min(2 * this.#ms_per_kib, MOST_MS_PER_KIB)
-        return failure(`no ${hasResponse ? 'complete response' : 'response'} within ${limit_ms} ms`)
+        const missing = hasResponse ? 'complete response' : 'response'
+        return { ...failure(`no ${missing} within ${limit_ms} ms`), isTimeout: true }
       }
       if (!isFailure(outcome) && this.#failures > 0) this.#cluster.current = this.#index
       return outcome
@@ -274,14 +277,21 @@ export class Attempts {
     this.#token = 'usual'
   }
 
-  /** Moves to the next endpoint. It pauses after a 429, and whenever all endpoints were tried, at most until `end`. */
-  async moveOn(failure: Failure | undefined, end = Infinity): Promise<void> {
+  /**
+   * Moves to the next endpoint. It pauses after a 429, and whenever all endpoints were tried, at most until `end`.
+   * Returns whether there is time for another attempt.
+   */
+  async moveOn(failure: Failure | undefined, end = Infinity): Promise<boolean> {
     const { endpoints } = this.#cluster
     const next = (this.#index + 1) % endpoints.length
     if (this.#cluster.current === this.#index) this.#cluster.current = next
     this.#index = next
     if (failure !== undefined && (++this.#failures % endpoints.length === 0 || failure.problem.status === 429)) {
-      await sleep(Math.min(failure.retry_after_ms ?? this.#backoff.next(), end - now()), this.#signal)
+      const pause_ms = failure.retry_after_ms ?? this.#backoff.next()
+      const left_ms = end - now()
+      await sleep(Math.min(pause_ms, left_ms), this.#signal)
+      if (pause_ms >= left_ms) return false // A timer can fire just before the clock reaches `end`.
     }
+    return now() < end
   }
 }

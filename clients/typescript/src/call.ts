@@ -148,6 +148,8 @@ async function sendWithRetries<Body>(
   const end = now() + deadline_ms + (first.wait_ms ?? 0)
   const gate = gateOf(cluster, first, options)
   let failure: Failure | undefined
+  // The deadline can interrupt the last attempt, and its timeout must not hide why the others failed.
+  let earlier = ''
 
   if ((first.body?.length ?? 0) > LONGEST_BODY) {
     const problem = { status: 413, type: 'too-large', detail: 'the body is larger than 4 MiB' }
@@ -159,7 +161,8 @@ async function sendWithRetries<Body>(
     const Kind = signal?.aborted ? Aborted : facts.may_be_executed ? OutcomeUnknown : Unavailable
     return new Kind(reason + sure, facts, failure?.problem, signal?.aborted ? signal.reason : failure?.cause)
   }
-  const timeOut = ({ reason }: Failure): HoldfastError => giveUp(`no success within ${deadline_ms} ms (${reason})`)
+  const timeOut = ({ reason, isTimeout }: Failure): HoldfastError =>
+    giveUp(`no success within ${deadline_ms} ms (${reason}${isTimeout ? earlier : ''})`)
 
   for (let operation = first; !signal?.aborted; operation = options.renew?.() ?? first) {
     const began = now()
@@ -180,6 +183,7 @@ async function sendWithRetries<Body>(
 
     if (outcome === QUEUED && !signal?.aborted) throw timeOut(failure ?? outcome)
     failure = outcome
+    if (!failure.isTimeout) earlier = `; earlier: ${failure.reason}`
     facts.may_be_executed ||= failure.isUncertain && first.kind !== 'read'
     const { status } = failure.problem
     const shouldRefresh = attempts.shouldRefreshToken(failure)
@@ -192,8 +196,8 @@ async function sendWithRetries<Body>(
     if (now() < end) cluster.report(errorOf({ ...failure, reason: `${failure.reason}; trying again` }, facts))
     options.onRetry?.(began)
     options.onWait?.()
-    if (!shouldRefresh) await attempts.moveOn(failure, end)
-    if (now() >= end && !signal?.aborted) throw timeOut(failure)
+    const hasTime = shouldRefresh ? now() < end : await attempts.moveOn(failure, end)
+    if (!hasTime && !signal?.aborted) throw timeOut(failure)
   }
   throw giveUp('cancelled')
 }

@@ -119,6 +119,25 @@ test('rule 7: the error of an unreachable cluster says whether the write may hav
   assert.match(outcome.error.message, /the write may have been executed \(idempotency key order-7\)$/)
 })
 
+test('rule 7: a last attempt that times out does not hide the earlier failure', async (t) => {
+  const fake = new Fake(t)
+  const outcome = watch(fake.hf.items.get('k', { deadline_ms: 1000 }))
+  await fake.answer(/./, problem(503, 'no-leader'))
+  await fake.tick(1000)
+  assert.match(outcome.error.message, /no response within 1000 ms; earlier: 503 no-leader/)
+})
+
+test('rule 7: no attempt follows a pause until the deadline, even if its timer fires early', async (t) => {
+  const fake = new Fake(t, { endpoints: 1 })
+  const outcome = watch(fake.hf.items.put('k', 1, { deadline_ms: 1000 }))
+  await fake.answer(/./, problem(503, 'no-leader', { retry_after_ms: 1000 }))
+  t.mock.method(performance, 'now', () => fake.clock.now - 0.5)
+  await fake.tick(1001)
+  assert.deepEqual(fake.requests, [])
+  assert(outcome.error instanceof Unavailable)
+  assert.equal(outcome.error.status, 503)
+})
+
 test('rule 12: a CA is trusted by its client alone, and verification cannot be turned off', async () => {
   const cluster = await Cluster.start({ size: 1, secure: true })
   const { ca, endpoints, token } = cluster

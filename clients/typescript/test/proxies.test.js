@@ -75,12 +75,19 @@ for (const [type, body] of [
     const foreign = /did not come from a Holdfast node/
     const soon = { deadline_ms: 1500 }
     await Promise.all([
+      // Starting a process blocks this one, so that happens before the client's deadlines begin.
+      ...[['put', 'k', '1'], ['get', 'k'], ['check']].map((words) => assertFails(cli(...words, '-t', '2s'), foreign)),
       assert.rejects(hf.items.put('k', 1, soon), { message: foreign, may_be_executed: true }),
       assert.rejects(hf.items.get('k', soon), foreign),
       assert.rejects(hf.items.delete('k', soon), foreign),
-      ...[['put', 'k', '1'], ['get', 'k'], ['check']].map((words) => assertFails(cli(...words, '-t', '2s'), foreign)),
     ])
   })
+
+test("the command line names a balancer's own response, even if its last attempt times out", async (t) => {
+  let requests = 0
+  const { cli } = await behind(t, { answer: (outgoing) => requests++ === 0 && outgoing.end('OK') })
+  await assertFails(cli('put', 'k', '1', '-t', '3s'), /did not come from a Holdfast node/)
+})
 
 test('repeated slashes survive a proxy that merges them', async (t) => {
   const { hf, cli } = await behind(t, merging)

@@ -5,7 +5,7 @@ import math
 import re
 import time
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from email.utils import mktime_tz, parsedate_tz
 from typing import Any
 
@@ -50,6 +50,7 @@ class Failure:
     """Empty if there was no response."""
     retry_after_ms: float | None = None
     cause: BaseException | None = None
+    is_timeout: bool = False
 
 
 def _parse_problem(status: int, headers: Mapping[str, str], body: bytes) -> dict[str, Any]:
@@ -147,7 +148,7 @@ class Attempts:
             return Failure(f"{self.endpoint}: {describe(error)}", cause=error)
         self._limit_ms = min(2 * self._limit_ms, LONGEST_LIMIT_MS)
         self._ms_per_kib = min(2 * self._ms_per_kib, MOST_MS_PER_KIB)
-        return Failure(f"{self.endpoint}: no response in time")
+        return Failure(f"{self.endpoint}: no response in time", is_timeout=True)
 
     def should_refresh_token(self, failure: Failure) -> bool:
         """True once after a 401, if the next attempt can have a fresh token."""
@@ -223,6 +224,7 @@ class Call(Attempts):
         self._deadline_ms: float = given(options, "deadline_ms", scope.cluster.deadline_ms)
         self.end = now() + self._deadline_ms + operation.wait_ms
         self._warn_at: float | None = None
+        self._earlier = ""
         if len(operation.body or b"") > LONGEST_BODY:
             detail = "the body is larger than 4 MiB"
             problem = {"status": 413, "type": "too-large", "detail": detail}
@@ -302,5 +304,10 @@ class Call(Attempts):
             logger.info("%s %s: %s; trying again", self.method, self.path, failure.reason)
 
     def check_deadline(self, failure: Failure) -> None:
+        # The deadline can interrupt the last attempt, which must not hide why the others failed.
+        if failure.is_timeout:
+            failure = replace(failure, reason=failure.reason + self._earlier)
+        else:
+            self._earlier = f"; earlier: {failure.reason}"
         if self.end != math.inf and has_passed(self.end):
             raise self._give_up(failure, f"no success within {self._deadline_ms:.0f} ms")

@@ -171,6 +171,12 @@ def test_rule_7_an_unreachable_cluster_has_not_executed_the_write():
         Holdfast(f"127.0.0.1:{take_port()}", deadline_ms=200).items.put("k", 1)
 
 
+def test_rule_7_a_last_attempt_that_times_out_does_not_hide_the_earlier_failure(fake):
+    script(fake, problem(503, "no-leader"), "stall")
+    with pytest.raises(Unavailable, match="no response in time; earlier: 503 no-leader"):
+        fake.client().as_sync().items.get("k", deadline_ms=1000)
+
+
 def test_rule_12_a_ca_is_trusted_by_its_client_alone():
     with Cluster(size=1, secure=True) as cluster:
         ca, saved = cluster.ca, cluster.directory / "saved.pem"
