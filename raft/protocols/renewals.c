@@ -5,9 +5,10 @@
 
 #include "base/core/wire.h"
 
-/* Renewals that are kept while the leader cannot be told: longer, and another one leads, who gives
- * each lease its full time. */
+/* Above this size, old unsent renewals are dropped. Their polls have failed long before, after at
+ * most LIMIT_NO_LEADER_WAIT_MS and LIMIT_OUTCOME_WAIT_MS. */
 #define MAX_UNTOLD_BYTES (1u << 20)
+#define ABANDONED_MS     30000U
 /* What was told so long ago, or twice as long, a new leader need not hear. */
 #define LATE_MS 5000u
 /* Of one renewal, and of those in one frame. */
@@ -48,6 +49,7 @@ static void tell_again(struct renewals *renewals, const struct renewals_view *vi
         /* They count as newly told, so none of them expires while connections keep breaking. */
         if (renewals->untold.size > MAX_UNTOLD_BYTES) {
             remove_repeats(&renewals->untold);
+            renewals->marked_bytes = 0; /* They are no longer ordered by age. */
         }
     }
 }
@@ -66,6 +68,23 @@ static void note_told(struct renewals *renewals, uint64_t now_ms)
     }
     buffer_append_slice(&told[0], buffer_slice(&renewals->untold));
     buffer_clear(&renewals->untold);
+    renewals->marked_bytes = 0;
+}
+
+/* Limit the memory of a node that cannot reach a leader. A recent renewal must stay, because its
+ * poll can still be confirmed. */
+static void drop_abandoned(struct renewals *renewals, uint64_t now_ms)
+{
+    struct buffer *untold = &renewals->untold;
+
+    if (renewals->marked_bytes > 0 && now_ms - renewals->marked_ms > ABANDONED_MS) {
+        buffer_consume(untold, renewals->marked_bytes);
+        renewals->marked_bytes = 0;
+    }
+    if (renewals->marked_bytes == 0 && untold->size > MAX_UNTOLD_BYTES) {
+        renewals->marked_bytes = untold->size;
+        renewals->marked_ms = now_ms;
+    }
 }
 
 /* False: there is no connection to the leader. */
@@ -105,9 +124,7 @@ bool renewals_flush(struct renewals *renewals, const struct renewals_view *view,
         }
         is_told = untold->size == 0;
     }
-    if (untold->size > MAX_UNTOLD_BYTES) {
-        buffer_clear(untold);
-    }
+    drop_abandoned(renewals, now_ms);
     return is_told;
 }
 

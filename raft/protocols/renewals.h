@@ -32,6 +32,8 @@ struct renewals {
     /* Private. */
     struct renewals_options options;
     struct buffer untold; /* Epochs that the leader was not told yet. */
+    size_t marked_bytes;  /* The part of @untold that was already there at @marked_ms. */
+    uint64_t marked_ms;
     /* Those that it was told recently, the newest first: the leader of another term has to hear of
      * them too. */
     struct buffer told[2];

@@ -124,6 +124,30 @@ static void reads_wait_until_the_renewals_are_sent(void **state)
     assert_int_equal(f->n_sent, 3);
 }
 
+/* How many renewals reach the leader after an outage that begins with @n_first and ends with 3? */
+static uint64_t sent_after_outage(struct fixture *f, uint64_t n_first, uint64_t outage_ms)
+{
+    f->view.reaches_leader = false;
+    f->n_leases = n_first;
+    assert_false(turn(f));
+
+    f->n_leases = 3;
+    f->now_ms += outage_ms;
+    assert_false(renewals_flush(&f->renewals, &f->view, f->now_ms));
+
+    f->n_leases = 0;
+    f->view.reaches_leader = true;
+    assert_true(turn(f));
+    return f->n_sent;
+}
+
+static void unsent_renewals_are_dropped_only_if_they_are_many_and_old(void **state)
+{
+    assert_int_equal(sent_after_outage(*state, 131073, 30000), 131073 + 3);
+    assert_int_equal(sent_after_outage(*state, 131072, 30001), 131072 + 3);
+    assert_int_equal(sent_after_outage(*state, 131073, 30001), 3);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -132,6 +156,7 @@ int main(void)
         TEST(more_renewals_than_a_frame_holds_all_reach_the_leader),
         TEST(renewals_do_not_pile_up_while_connections_keep_breaking),
         TEST(reads_wait_until_the_renewals_are_sent),
+        TEST(unsent_renewals_are_dropped_only_if_they_are_many_and_old),
     };
 
     return cmocka_run_group_tests_name("renewals", tests, NULL, NULL);
