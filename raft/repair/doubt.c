@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/core/mutation.h"
 #include "base/os/log.h"
@@ -401,10 +402,39 @@ static bool has_caught_up(const struct doubt *doubt)
            view->stored_index >= doubt->target_index;
 }
 
+/* When the doubt ends without a leader. If this node lacks a change of members, it could form a
+ * majority of the old voters against the only complete log. So that log gets time to win first. A
+ * change that is not committed may leave no such candidate, for example if it demotes its holder.
+ */
+static uint64_t leaderless_limit_ms(const struct doubt *doubt)
+{
+    const uint64_t own_index = doubt->options.view->configuration_index;
+    uint64_t voters[LIMIT_MEMBERS];
+    const unsigned n_voters = roster_voters(doubt->options.roster, voters);
+    uint64_t newest_index = own_index;
+    uint64_t settled_index = 0;
+
+    for (unsigned i = 0; i < n_voters; i++) {
+        const unsigned place = place_of(doubt, voters[i]);
+
+        if (place < LIMIT_KNOWN_MEMBERS && !doubt->peers[place].fork.has_diverged) {
+            const struct frame_condition *log = &doubt->peers[place].whole;
+
+            newest_index = MAX(newest_index, log->configuration_index);
+            settled_index = MAX(settled_index, log->settled_index);
+        }
+    }
+    if (newest_index == own_index) {
+        return DOUBT_LEADERLESS_MS;
+    }
+    return settled_index >= newest_index ? UINT64_MAX : DOUBT_MISSED_CHANGE_MS;
+}
+
 void doubt_tick(struct doubt *doubt, uint64_t now_ms)
 {
     const struct seam_view *view = doubt->options.view;
 
+    doubt->accepts_newer_members = false;
     if (!is_in_doubt(doubt)) {
         return;
     }
@@ -417,8 +447,10 @@ void doubt_tick(struct doubt *doubt, uint64_t now_ms)
         doubt->leaderless_since_ms = 0;
     } else if (doubt->leaderless_since_ms == 0) {
         doubt->leaderless_since_ms = now_ms;
-    } else if (now_ms - doubt->leaderless_since_ms >= DOUBT_LEADERLESS_MS) {
+    } else if (now_ms - doubt->leaderless_since_ms >= leaderless_limit_ms(doubt)) {
         end(doubt, "all voters are connected, and none of them has become the leader");
+    } else {
+        doubt->accepts_newer_members = now_ms - doubt->leaderless_since_ms >= DOUBT_LEADERLESS_MS;
     }
 }
 
@@ -436,7 +468,8 @@ static bool is_safe_with(const struct doubt *doubt, const struct doubt_peer *vot
         return true;
     }
     return voter->was_whole && ballot->term > voter->first_term &&
-           log->configuration_index <= doubt->options.view->configuration_index &&
+           (doubt->accepts_newer_members ||
+            log->configuration_index <= doubt->options.view->configuration_index) &&
            (ballot->last_term != log->last_term ? ballot->last_term > log->last_term
                                                 : ballot->last_index >= log->last_index);
 }

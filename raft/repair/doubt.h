@@ -9,8 +9,11 @@
  *
  * - Once it has heard all voters, the node votes for a candidate whose log is as new as all theirs.
  * - After DOUBT_LEADERLESS_MS with all voters connected, the doubt ends.
+ * - If a voter has a newer configuration, there may be voters that this node does not know. It then
+ *   votes as above only after DOUBT_LEADERLESS_MS. The doubt ends after DOUBT_MISSED_CHANGE_MS,
+ *   unless that configuration is known to be committed.
  *
- * Neither applies while this node is under repair. A voter under repair counts as absent.
+ * None applies while this node is under repair. A voter under repair counts as absent.
  *
  * The same frame tells a leader that a member has lost entries, and the others what a member has
  * found on its disk and which history it has (fork.h). The consensus thread, or the simulator. */
@@ -20,7 +23,8 @@
 #include "raft/protocols/roster.h"
 #include "raft/repair/fork.h"
 
-#define DOUBT_LEADERLESS_MS 10000U
+#define DOUBT_LEADERLESS_MS    10000U
+#define DOUBT_MISSED_CHANGE_MS 20000U
 
 /* How far this node has seen the others, and itself. */
 struct sightings {
@@ -91,6 +95,7 @@ struct doubt {
     uint64_t target_term;                   /* ... of this term had ... */
     uint64_t target_index;                  /* ... so much when they connected. */
     uint64_t leaderless_since_ms;           /* With all voters connected; 0: it is not so. */
+    bool accepts_newer_members;             /* That has lasted DOUBT_LEADERLESS_MS. */
     struct doubt_peer peers[LIMIT_KNOWN_MEMBERS];
 };
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/core/check.h"
 #include "base/core/memory.h"
@@ -80,6 +81,25 @@ bool damage_has_doubt(const struct cluster *cluster)
         }
     }
     return false;
+}
+
+bool damage_has_missed_change(const struct cluster *cluster)
+{
+    uint64_t oldest_in_doubt = UINT64_MAX;
+    uint64_t newest = 0;
+
+    for (unsigned i = 0; i < cluster_size(cluster); i++) {
+        struct seam_view view;
+
+        if (cluster_is_alive(cluster, i)) {
+            seam_view(cluster->nodes[i].seam, &view);
+            newest = MAX(newest, view.configuration_index);
+            if (damage_is_in_doubt(cluster, i)) {
+                oldest_in_doubt = MIN(oldest_in_doubt, view.configuration_index);
+            }
+        }
+    }
+    return oldest_in_doubt < newest;
 }
 
 void damage_accept_loss(struct cluster *cluster, unsigned node)

@@ -21,6 +21,8 @@ void damage_revert(struct cluster *cluster, unsigned node);
 bool damage_is_in_doubt(const struct cluster *cluster, unsigned node);
 /* Is any node? */
 bool damage_has_doubt(const struct cluster *cluster);
+/* Does a running node in doubt lack a configuration that another one has? */
+bool damage_has_missed_change(const struct cluster *cluster);
 /* An operator deletes the file "doubt" of a running node. */
 void damage_accept_loss(struct cluster *cluster, unsigned node);
 

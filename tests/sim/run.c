@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "raft/repair/doubt.h"
 #include "storage/schema/feature.h"
 #include "tests/sim/damage.h"
 #include "tests/sim/distance.h"
@@ -101,6 +102,9 @@ static void wait_for_leader(struct sim *sim, struct cluster *cluster)
 {
     uint64_t limit_ms = sim_now_ms(sim) + HEALED_LEADER_MS;
 
+    if (damage_has_missed_change(cluster)) {
+        limit_ms += DOUBT_MISSED_CHANGE_MS;
+    }
     while (cluster_leader(cluster) < 0 && sim_now_ms(sim) < limit_ms && !sim_has_failed(sim)) {
         cluster_run(cluster, 10);
     }

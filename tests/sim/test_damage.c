@@ -8,9 +8,11 @@
 #include <cmocka.h>
 
 #include "base/os/log.h"
+#include "raft/model/requests.h"
 #include "raft/repair/doubt.h"
 #include "storage/schema/feature.h"
 #include "tests/lib/base/patience.h"
+#include "tests/sim/cluster_private.h"
 #include "tests/sim/damage.h"
 #include "tests/sim/fixture.h"
 #include "tests/sim/load.h"
@@ -202,6 +204,87 @@ static void doubt_ends_when_all_voters_stay_without_a_leader(void **state)
     sim_fixture_close(&f);
 }
 
+static void run_to_stored_change(struct sim_fixture *f, unsigned node)
+{
+    struct seam_view before;
+    struct seam_view view;
+
+    seam_view(f->cluster->nodes[node].seam, &before);
+    for (unsigned ms = 0; ms < FAILOVER_MS; ms++) {
+        cluster_run(f->cluster, 1);
+        seam_view(f->cluster->nodes[node].seam, &view);
+        if (view.configuration_index > before.configuration_index &&
+            view.stored_index >= view.configuration_index) {
+            return;
+        }
+    }
+    fail_msg("node %u has stored no change", node);
+}
+
+/* Node 2 is demoted while it is down, and node 1 loses that change with all later writes. By their
+ * logs, those two are a majority. Node 0 stops when it has stored the change, or @later_ms after.
+ */
+static struct sim_fixture lose_a_change_of_voters(uint64_t seed, uint64_t later_ms)
+{
+    const struct cluster_options options = {.n_nodes = 3,
+                                            .feature_level = FEATURE_LEVEL,
+                                            .has_churn = true,
+                                            .has_no_operators = true,
+                                            .client_period_ms = 100,
+                                            .snapshot_threshold_bytes = MANY_BYTES};
+    const struct member_change demotion = {
+        .kind = MEMBER_CHANGE_ROLE, .name = "s2", .wanted = MEMBER_STANDBY, .is_forced = true};
+    struct sim_fixture f = {.sim = sim_open(seed)};
+
+    f.cluster = cluster_open(f.sim, &options);
+    cluster_calm(f.cluster);
+    cluster_run(f.cluster, FAILOVER_MS);
+    damage_take_copy(f.cluster, 1);
+    cluster_run(f.cluster, REMEMBERED_MS);
+    cluster_crash(f.cluster, 2);
+    cluster_run(f.cluster, FAILOVER_MS);
+    cluster_ask_change(f.cluster, 0, &demotion);
+    run_to_stored_change(&f, 0);
+    cluster_run(f.cluster, later_ms);
+    cluster_quiet(f.cluster, true);
+    cluster_crash(f.cluster, 0);
+    cluster_crash(f.cluster, 1);
+    damage_revert(f.cluster, 1);
+    restart_all(&f);
+    return f;
+}
+
+static void a_voter_that_lost_a_change_of_voters_elects_the_newest_log(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= (uint64_t)3 * LOSS_SEEDS; seed++) {
+        struct sim_fixture f = lose_a_change_of_voters(seed, FAILOVER_MS);
+        struct cluster_counts counts;
+
+        cluster_run(f.cluster, DOUBT_LEADERLESS_MS - 1);
+        assert_int_equal(cluster_leader(f.cluster), -1);
+        assert_int_equal(sim_fixture_run_to_leader(&f, 0, FAILOVER_MS), 0);
+        finish(&f, &counts);
+    }
+}
+
+static void doubt_outlasts_a_missed_change_only_if_that_is_committed(void **state)
+{
+    (void)state;
+    for (unsigned is_committed = 0; is_committed <= 1; is_committed++) {
+        struct sim_fixture f = lose_a_change_of_voters(1, is_committed ? FAILOVER_MS : 0);
+
+        for (unsigned i = 0; i < 3; i++) {
+            cluster_mute(f.cluster, i, true);
+        }
+        cluster_run(f.cluster, DOUBT_MISSED_CHANGE_MS - 1);
+        assert_true(damage_has_missed_change(f.cluster));
+        cluster_run(f.cluster, FAILOVER_MS);
+        assert_int_equal(damage_has_doubt(f.cluster), is_committed);
+        sim_fixture_close(&f);
+    }
+}
+
 /* libraft never sends an entry again in the term in which the member has acknowledged it. */
 static void the_same_leader_sends_lost_entries_again(void **state)
 {
@@ -237,6 +320,8 @@ int main(void)
         cmocka_unit_test(without_doubt_a_reverted_voter_loses_writes),
         cmocka_unit_test(an_operator_can_accept_the_loss),
         cmocka_unit_test(doubt_ends_when_all_voters_stay_without_a_leader),
+        cmocka_unit_test(a_voter_that_lost_a_change_of_voters_elects_the_newest_log),
+        cmocka_unit_test(doubt_outlasts_a_missed_change_only_if_that_is_committed),
         cmocka_unit_test(the_same_leader_sends_lost_entries_again),
     };
 
