@@ -1,5 +1,6 @@
 /* The chain: what is in it, and how it goes on with deltas and fulls. */
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -245,6 +246,67 @@ static enum status put_delta(struct archiver *archiver, struct slice steps, stru
     return status;
 }
 
+static bool on_other_delta(void *data, const struct repository_object *object)
+{
+    uint64_t *first_index = data;
+    struct names_parsed parsed;
+
+    if (!names_parse(object->name, &parsed) || parsed.kind != NAMES_DELTA) {
+        return true;
+    }
+    *first_index = parsed.index;
+    return false;
+}
+
+/* Where the first delta begins that is listed after those in the catalog; UINT64_MAX: none is. */
+static enum status find_other_delta(struct archiver *archiver, uint64_t *first_index,
+                                    struct error *error)
+{
+    const struct catalog *catalog = &archiver->catalog;
+    const size_t n = catalog->n_deltas;
+    char prefix[NAMES_BYTES];
+    char after[NAMES_BYTES];
+
+    *first_index = UINT64_MAX;
+    if (archiver->is_local) {
+        return STATUS_OK;
+    }
+    (void)snprintf(prefix, sizeof prefix, "%slog/", archiver->base); /* Fits. */
+    names_delta(archiver->base, n == 0 ? 0 : catalog->deltas[n - 1].first_index, after);
+    return repository_list(archiver->repository, prefix, after, on_other_delta, first_index, error);
+}
+
+/* Move the chain's end to the end of the delta that begins last. */
+static enum status follow_other_delta(struct archiver *archiver, struct error *error)
+{
+    enum status status;
+
+    archiver->known_index = 0; /* The chain's end may move back, but nothing was lost. */
+    status = archiver_load_catalog(archiver, error);
+    chain_state_note(&archiver->chain, CHAIN_DOUBTED);
+    return status == STATUS_OK ? archiver_check_end(archiver, error) : status;
+}
+
+/* Two archivers that start from different fulls give their deltas different names, so neither finds
+ * a name taken. That can happen in a new chain, and after a gap in one node's journal. Readers
+ * assume that a delta ends where the next one begins (catalog_order.c), so the chain must continue
+ * after the one that begins last. The @steps before that one are still written. */
+static enum status extend_chain(struct archiver *archiver, struct slice steps, struct error *error)
+{
+    const uint64_t next_index = archiver_end_of_chain(archiver) + 1;
+    uint64_t other_index;
+    enum status status = find_other_delta(archiver, &other_index, error);
+
+    if (status == STATUS_OK && other_index >= next_index) {
+        status = put_delta(archiver, steps, error);
+    }
+    if (status == STATUS_OK && other_index != next_index &&
+        other_index <= archiver_end_of_chain(archiver)) {
+        status = follow_other_delta(archiver, error);
+    }
+    return status;
+}
+
 /* One delta of what the journal has. STATUS_END: nothing waits. STATUS_NOT_FOUND: there is a gap.
  */
 enum status archiver_make_delta(struct archiver *archiver, struct error *error)
@@ -259,7 +321,7 @@ enum status archiver_make_delta(struct archiver *archiver, struct error *error)
     status = journal_read(archiver->options.journal, end_index, DELTA_BYTES, &steps, error);
     if (status == STATUS_OK) {
         archiver_set_activity(archiver, ARCHIVER_DELTA);
-        status = put_delta(archiver, buffer_slice(&steps), error);
+        status = extend_chain(archiver, buffer_slice(&steps), error);
         if (status == STATUS_NOT_FOUND) { /* The bucket, not the entries. */
             status = STATUS_IO;
         }

@@ -2,9 +2,9 @@
  * full at or before its first index, and the deltas between, it leads to the state at any step of
  * it.
  *
- * Deltas of a chain leave no hole and do not overlap: one is created under its first index, and
- * the next one begins behind its last, whoever writes it. A merged one (merge.h) has the steps of
- * several of them, and the same format. */
+ * Deltas of a chain leave no hole: one is created under its first index, and the next one begins
+ * behind its last, whoever writes it. They rarely overlap (archiver_chain.c). A merged one
+ * (merge.h) has the steps of several of them, and the same format. */
 #ifndef HOLDFAST_STORAGE_ARCHIVE_DELTA_H
 #define HOLDFAST_STORAGE_ARCHIVE_DELTA_H
 

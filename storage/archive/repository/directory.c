@@ -525,6 +525,9 @@ static enum status look_at(struct listing *listing, DIR *opened, const char *nam
 {
     struct stat facts;
 
+    if (listing->after != NULL && strncmp(name, listing->after, strlen(name)) < 0) {
+        return STATUS_OK; /* Neither it nor anything below it is wanted. */
+    }
     if (fstatat(dirfd(opened), entry_name, &facts, AT_SYMLINK_NOFOLLOW) != 0) {
         /* It was removed meanwhile. */
         return errno == ENOENT ? STATUS_OK : files_error("access", name, error);

@@ -95,8 +95,9 @@ static void expect_end(struct process *shell, int status, const char *words)
     f.output[fread(f.output, 1, sizeof f.output - 1, file)] = '\0';
     (void)fclose(file); /* Only read. */
     if (!process_exited_with(shell, status) || strstr(f.output, words) == NULL) {
-        fail_msg("%s\nwas to end with %d and print \"%s\", but printed:\n%s", f.script, status,
-                 words, f.output);
+        /* cmocka truncates long messages. */
+        (void)fprintf(stderr, "%s\nprinted:\n%s\n", f.script, f.output);
+        fail_msg("the commands were to end with %d and print \"%s\"", status, words);
     }
 }
 

@@ -13,6 +13,7 @@
 
 #include <cmocka.h>
 
+#include "storage/archive/backup/full.h"
 #include "tests/lib/archive/archive_fixture.h"
 #include "tests/lib/base/deadline.h"
 #include "tests/lib/base/patience.h"
@@ -104,6 +105,110 @@ static void an_archiver_that_slept_goes_on_behind_another(void **state)
     archive_fixture_close_archiver(f);
     archive_fixture_check_chain(f, 0);
     archive_fixture_check_latest(f);
+}
+
+/* Write a delta with the steps after @index, as an archiver does that begins at a full of its own. */
+static void begin_elsewhere(struct archive_fixture *f, uint64_t index)
+{
+    struct buffer steps = BUFFER_EMPTY;
+    struct delta_facts facts;
+    char base[NAMES_BASE_BYTES];
+    char name[NAMES_BYTES];
+    FILE *file = tmpfile();
+    uint64_t bytes;
+
+    assert_non_null(file);
+    assert_int_equal(journal_read(f->journal, index, DELTA_BYTES, &steps, &f->error), STATUS_OK);
+    delta_describe(buffer_slice(&steps), &facts);
+    names_base(f->cluster_id, 0, base);
+    names_delta(base, facts.first_index, name);
+    assert_int_equal(delta_create(f->repository, name, NULL, &facts, buffer_slice(&steps),
+                                  fileno(file), &bytes, &f->error),
+                     STATUS_OK);
+    assert_int_equal(fclose(file), 0);
+    buffer_close(&steps);
+}
+
+static enum status never_pause(void *data, uint64_t bytes, struct error *error)
+{
+    (void)data;
+    (void)bytes;
+    (void)error;
+    return STATUS_OK;
+}
+
+/* No name conflicts, so only a listing shows the other delta. A restore from the other archiver's
+ * full needs a delta that begins where that one ends. */
+static void an_archiver_continues_after_a_delta_that_began_elsewhere(void **state)
+{
+    struct archive_fixture *f = *state;
+    struct full_making making = {.store = f->options.store,
+                                 .cluster_id = f->cluster_id,
+                                 .node = "other",
+                                 .program = "test",
+                                 .work_directory = f->work_path,
+                                 .on_progress = never_pause};
+    char base[NAMES_BASE_BYTES];
+
+    archive_fixture_use_shared(f);
+    names_base(f->cluster_id, 0, base);
+    making.base = base;
+    making.repository = f->repository;
+    f->options.schedule.delta_ms = 3600000;
+    archive_fixture_go_on(f, 5);
+    archive_fixture_open_archiver(f);
+    (void)archive_fixture_ask(f);
+    for (unsigned round = 0; round < 2; round++) { /* Without and with earlier deltas. */
+        struct manifest manifest;
+        char directory[NAMES_BYTES];
+        uint64_t full_index;
+
+        archive_fixture_go_on(f, 5);
+        full_index = f->state->index;
+        making.now_ms = archive_fixture_time_ms(f);
+        assert_int_equal(full_create(&making, &manifest, directory, &f->error), STATUS_OK);
+        manifest_close(&manifest);
+        archive_fixture_go_on(f, 5);
+        begin_elsewhere(f, full_index);
+        archive_fixture_go_on(f, 10);
+
+        assert_int_equal(archive_fixture_ask(f).losses, 0);
+
+        for (unsigned back = 1; back <= 20; back++) {
+            const struct archive_fixture_point *point = &f->points[f->n_points - back];
+
+            archive_fixture_check_restore(f, UINT64_MAX, point->time_ms, point);
+        }
+    }
+}
+
+/* The other delta arrives after this archiver has written the same steps. */
+static void an_archiver_continues_after_a_delta_that_began_inside_its_own(void **state)
+{
+    struct archive_fixture *f = *state;
+    struct catalog catalog;
+    uint64_t index;
+
+    archive_fixture_use_shared(f);
+    f->options.schedule.delta_ms = 3600000;
+    archive_fixture_go_on(f, 5);
+    archive_fixture_open_archiver(f);
+    (void)archive_fixture_ask(f);
+    archive_fixture_go_on(f, 5);
+    index = f->state->index;
+    archive_fixture_go_on(f, 5);
+    (void)archive_fixture_ask(f);
+    archive_fixture_go_on(f, 5);
+    begin_elsewhere(f, index);
+    index = f->state->index;
+    archive_fixture_go_on(f, 5);
+
+    assert_int_equal(archive_fixture_ask(f).losses, 0);
+
+    archive_fixture_load(f, &catalog);
+    assert_int_equal(catalog.n_deltas, 3);
+    assert_int_equal(catalog.deltas[2].first_index, index + 1);
+    catalog_close(&catalog);
 }
 
 /* --- Pruning what a running restore reads (Litestream #1270) --- */
@@ -418,6 +523,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(two_archivers_of_one_chain_leave_no_hole_and_no_overlap),
+        TEST(an_archiver_continues_after_a_delta_that_began_elsewhere),
+        TEST(an_archiver_continues_after_a_delta_that_began_inside_its_own),
         TEST(an_archiver_that_slept_goes_on_behind_another),
         TEST(what_a_running_restore_reads_is_not_pruned),
         TEST(a_restore_whose_archive_is_cut_down_is_told),
