@@ -64,7 +64,8 @@ class Execution:
         await asyncio.sleep(seconds)
 
     async def block(self, function):
-        await asyncio.to_thread(function)
+        """The function runs even if a task group cancels this branch before a thread is free."""
+        await asyncio.shield(asyncio.get_running_loop().run_in_executor(None, function))
 
     async def branch(self, parts, path, log):
         calls = [self.run(part, f"{path}.{i}", log) for i, part in enumerate(parts)]
