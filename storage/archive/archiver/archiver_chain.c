@@ -1,6 +1,5 @@
 /* The chain: what is in it, and how it goes on with deltas and fulls. */
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -271,7 +270,7 @@ static enum status find_other_delta(struct archiver *archiver, uint64_t *first_i
     if (archiver->is_local) {
         return STATUS_OK;
     }
-    (void)snprintf(prefix, sizeof prefix, "%slog/", archiver->base); /* Fits. */
+    names_delta_directory(archiver->base, prefix);
     names_delta(archiver->base, n == 0 ? 0 : catalog->deltas[n - 1].first_index, after);
     return repository_list(archiver->repository, prefix, after, on_other_delta, first_index, error);
 }

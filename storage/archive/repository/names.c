@@ -86,6 +86,11 @@ void names_parent(const char *base, char name[NAMES_BYTES])
     (void)snprintf(name, NAMES_BYTES, "%s" PARENT, base);
 }
 
+void names_delta_directory(const char *base, char name[NAMES_BYTES])
+{
+    (void)snprintf(name, NAMES_BYTES, "%slog/", base);
+}
+
 void names_delta(const char *base, uint64_t first_index, char name[NAMES_BYTES])
 {
     (void)snprintf(name, NAMES_BYTES, "%slog/%020" PRIu64, base, first_index);

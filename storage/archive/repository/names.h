@@ -36,6 +36,7 @@ void names_segment(const char *full_directory, unsigned number, char name[NAMES_
 void names_manifest(const char *full_directory, char name[NAMES_BYTES]);
 void names_pin(const char *full_directory, char name[NAMES_BYTES]);
 void names_parent(const char *base, char name[NAMES_BYTES]);
+void names_delta_directory(const char *base, char name[NAMES_BYTES]);
 void names_delta(const char *base, uint64_t first_index, char name[NAMES_BYTES]);
 /* @created_ms: above NAMES_MAX_MS, that is taken. */
 void names_merged(const char *base, uint64_t first_index, uint64_t last_index, uint64_t created_ms,
