@@ -11,7 +11,7 @@ failed_files=()
 
 # check_out COMMIT DIR: it uses the packages that are installed for the current version.
 check_out() {
-    local packages
+    local packages file
     mkdir "$2"
     git -C "$top" archive "$1" | tar -x -C "$2"
     for packages in build-python node_modules clients/typescript/{,test/ai-versions/}node_modules; do
@@ -29,6 +29,14 @@ check_out() {
     [ ! -e "$2/clients/python/tests/full/test_steps.py" ] ||
         sed -i -E 's/range\(2000\)/range(4000)/; s/\(2000, 2\)/(4000, 2)/; s/i < 1999/i < 3999/; s/2000, 1999/4000, 3999/' \
             "$2/clients/python/tests/full/test_steps.py" "$2/clients/typescript/test/full/steps.test.js"
+    # These servers share a process with their client: see KEEP_IDLE in clients/typescript/test/lib/cluster.js.
+    for file in "$2"/clients/typescript/test/{calls.test,full/ai-express.test,lib/{ag-ui,ai-chat,example}}.js; do
+        [ ! -e "$file" ] || sed -i -E 's/createServer\(([a-z(])/createServer({ keepAliveTimeout: 0 }, \1/' "$file"
+    done
+    # A task group can cancel this test's simulated crash before a thread starts it, and the test then hangs.
+    file=$2/clients/python/tests/full/test_step_property.py
+    [ ! -e "$file" ] ||
+        sed -i 's/asyncio.to_thread(function)/asyncio.shield(asyncio.get_running_loop().run_in_executor(None, function))/' "$file"
     (cd "$2/clients/typescript" && node scripts/build.js --noCheck --noResolve) # As in tools/build-client.
 }
 
