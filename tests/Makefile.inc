@@ -345,6 +345,10 @@ release_tests = \
 	tests/interop/test_large_state_s3 \
 	tests/released/test_clients_full
 
+# Tests of a suite that keep all cores busy with their own parallel jobs. Beside other tests, those jobs
+# exceed their time limits, so tools/run-tests runs each of these alone.
+exclusive_tests = tests/released/test_clients_full
+
 # Tests that take many times as long under the sanitizers, the longest first. .ci/run runs them only
 # without sanitizers.
 slow_under_sanitizers = \
