@@ -9,34 +9,45 @@
 commits=() # The releases with client libraries. Each is checked out in $work/COMMIT.
 failed_files=()
 
+# correct_tests DIR: remove races and outdated limits from a release's tests. Its libraries are not changed.
+correct_tests() {
+    local file
+    # This case starts no node. It counts errors exactly, and a pause of 2 s on a busy machine adds one.
+    sed -i "s/^test('rule 14: the client prints nothing/test.skip('rule 14: the client prints nothing/" \
+        "$1/clients/typescript/test/calls.test.js"
+    # These cases fill a task up to its limit of records, which feature level 5 has doubled.
+    [ ! -e "$1/clients/python/tests/full/test_steps.py" ] ||
+        sed -i -E 's/range\(2000\)/range(4000)/; s/\(2000, 2\)/(4000, 2)/; s/i < 1999/i < 3999/; s/2000, 1999/4000, 3999/' \
+            "$1/clients/python/tests/full/test_steps.py" "$1/clients/typescript/test/full/steps.test.js"
+    # These servers share a process with their client: see KEEP_IDLE in clients/typescript/test/lib/cluster.js.
+    for file in "$1"/clients/typescript/test/{calls.test,full/ai-express.test,lib/{ag-ui,ai-chat,example}}.js; do
+        [ ! -e "$file" ] || sed -i -E 's/createServer\(([a-z(])/createServer({ keepAliveTimeout: 0 }, \1/' "$file"
+    done
+    # The examples of several releases may start at the same time, so each searches for free ports in its own range.
+    [ ! -e "$1/tools/run-example" ] ||
+        sed -i "s/^choose_ports 7580/choose_ports $((7584 - 300 * ${#commits[@]}))/" "$1/tools/run-example"
+    # A task group can cancel this test's simulated crash before a thread starts it, and the test then hangs.
+    file=$1/clients/python/tests/full/test_step_property.py
+    [ ! -e "$file" ] ||
+        sed -i 's/asyncio.to_thread(function)/asyncio.shield(asyncio.get_running_loop().run_in_executor(None, function))/' "$file"
+}
+
 # check_out COMMIT DIR: it uses the packages that are installed for the current version.
 check_out() {
-    local packages file
+    local packages
     mkdir "$2"
     git -C "$top" archive "$1" | tar -x -C "$2"
     for packages in build-python node_modules clients/typescript/{,test/ai-versions/}node_modules; do
         [ ! -d "$(dirname "$2/$packages")" ] || ln -s "$top/$packages" "$2/$packages"
     done
+    # The example's tests require this directory. It is not a link, because they install the released library in it.
+    mkdir -p "$2/examples/chat/node_modules"
     # Some tests read earlier releases from the history, and use the programs that the other tests have built from it.
     git init -q "$2"
     (cd "$top" && realpath "$(git rev-parse --git-path objects)") >"$2/.git/objects/info/alternates"
     git -C "$2" update-ref HEAD "$1" # A test installs the library from a Git URL.
     [ ! -e "$2/tests/released/build" ] || printf '#!/bin/bash\nexec %q "$@"\n' "$top/tests/released/build" >"$2/tests/released/build"
-    # This case starts no node. It counts errors exactly, and a pause of 2 s on a busy machine adds one.
-    sed -i "s/^test('rule 14: the client prints nothing/test.skip('rule 14: the client prints nothing/" \
-        "$2/clients/typescript/test/calls.test.js"
-    # These cases fill a task up to its limit of records, which feature level 5 has doubled.
-    [ ! -e "$2/clients/python/tests/full/test_steps.py" ] ||
-        sed -i -E 's/range\(2000\)/range(4000)/; s/\(2000, 2\)/(4000, 2)/; s/i < 1999/i < 3999/; s/2000, 1999/4000, 3999/' \
-            "$2/clients/python/tests/full/test_steps.py" "$2/clients/typescript/test/full/steps.test.js"
-    # These servers share a process with their client: see KEEP_IDLE in clients/typescript/test/lib/cluster.js.
-    for file in "$2"/clients/typescript/test/{calls.test,full/ai-express.test,lib/{ag-ui,ai-chat,example}}.js; do
-        [ ! -e "$file" ] || sed -i -E 's/createServer\(([a-z(])/createServer({ keepAliveTimeout: 0 }, \1/' "$file"
-    done
-    # A task group can cancel this test's simulated crash before a thread starts it, and the test then hangs.
-    file=$2/clients/python/tests/full/test_step_property.py
-    [ ! -e "$file" ] ||
-        sed -i 's/asyncio.to_thread(function)/asyncio.shield(asyncio.get_running_loop().run_in_executor(None, function))/' "$file"
+    correct_tests "$2"
     (cd "$2/clients/typescript" && node scripts/build.js --noCheck --noResolve) # As in tools/build-client.
 }
 

@@ -9,13 +9,18 @@ import { test } from 'node:test'
 import { Holdfast } from 'holdfast-client'
 
 import { takePort, until } from '../lib/cluster.js'
-import { Example } from '../lib/example.js'
+import { Example, inCheckout } from '../lib/example.js'
 
 const HOUR_S = 3600
 const MONTH_S = 30 * 24 * HOUR_S
 const example = new Example()
 const clock = join(example.directory, 'clock')
 const SHIFTED = { LD_PRELOAD: process.env.HOLDFAST_CLOCK_SHIFT, TEST_CLOCK: clock }
+
+// example.test.js may run at the same time, and needs the default ports again after it has stopped its nodes.
+execFileSync('bash', ['-c', '. ./run-nodes . "$1"; choose_ports 7582', 'bash', example.directory], {
+  cwd: inCheckout('tools'),
+})
 
 let isSet = false
 function setClock(shift_s) {
