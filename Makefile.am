@@ -20,8 +20,9 @@ unit_tests =
 unit_scripts =
 suite_helpers =
 
-# The product and its libraries, each before those that it uses.
-ROOMS = libapi.a $(LLHTTP_LIBRARY) libraftroom.a libstorage.a libbase.a $(RAFT_LIBS) $(LMDB_LIBS) \
+# The product and its libraries, each before those that it uses. libraftroom.a and libraft use each other.
+ROOMS = libapi.a $(LLHTTP_LIBRARY) libraftroom.a $(RAFT_LIBS) libraftroom.a $(RAFT_LIBS) \
+	libstorage.a libbase.a $(LMDB_LIBS) \
 	$(JANSSON_LIBS) $(XXHASH_LIBS) $(ZSTD_LIBS) $(CRYPTO_LIBS) $(CURL_LIBS) $(PQ_LIBS) $(UV_LIBS) \
 	$(EXPAT_LIBS) -lm
 # For the tests.

@@ -54,7 +54,7 @@ On Debian 12 and 13, "tools/dev setup" installs it. For other systems, see docs/
 PKG_CHECK_MODULES([UV], [libuv >= 1.44])
 # Linked into the programs, libraft can use the checksum of raft/log/segments.c, which is several times faster than
 # its own: that is where a twentieth of the processor time of writes would go. And Debian 12 has no package of
-# libraft that a package of Holdfast could depend on.
+# libraft that a package of Holdfast could depend on. The fix in raft/log/listing.c also needs static linking.
 AS_IF([test -z "$given_raft_libs"], [
     AC_MSG_CHECKING([whether libraft can be linked into the programs])
     # Outside the system's directories, name the file: a search could find the system's older libraft instead.
@@ -77,7 +77,7 @@ AS_IF([test -z "$given_raft_libs"], [
             return raft_uv_init(NULL, NULL, NULL, NULL);
         }]])],
         [AC_MSG_RESULT([yes])
-         RAFT_LIBS=$linked_raft],
+         RAFT_LIBS="-Wl,--wrap=UvList $linked_raft"],
         [AC_MSG_RESULT([no, so libraft.so is needed at run time])])
     LIBS=$saved_libs
 ])

@@ -127,6 +127,15 @@ void resources_keep_memory(const struct budget *budget)
     (void)mallopt(M_MMAP_THRESHOLD, OWN_MAPPING_BYTES);
 }
 
+void resources_explain(const struct error *error)
+{
+    /* libraft reports the cause only as text. */
+    if (strstr(error->text, strerror(ENOMEM)) != NULL ||
+        strstr(error->text, uv_strerror(UV_ENOMEM)) != NULL) {
+        log_error("memory", "an allocation failed: %s", shortage_of_memory().text);
+    }
+}
+
 /* --- The thread pool of libuv --- */
 
 /* The main thread has called abort() inside libuv, so it holds no lock that the log needs. */

@@ -24,7 +24,9 @@ libraftroom_a_SOURCES = \
 	raft/agreement/changes_steps.c \
 	raft/agreement/changes_temporary.c \
 	raft/log/disk.c raft/log/disk.h \
+	raft/log/ignored_errors.c raft/log/ignored_errors.h \
 	raft/log/kernel_aio.c raft/log/kernel_aio.h \
+	raft/log/listing.c \
 	raft/log/loaded.c raft/log/loaded.h \
 	raft/log/log_batch.c raft/log/log_batch.h \
 	raft/log/log_end.c raft/log/log_end.h \
@@ -149,6 +151,7 @@ unit_tests += \
 	tests/unit/raft/agreement/test_batch \
 	tests/unit/raft/agreement/test_renewals \
 	tests/unit/raft/log/test_disk \
+	tests/unit/raft/log/test_disk_errors \
 	tests/unit/raft/log/test_file_systems \
 	tests/unit/raft/log/test_log_end \
 	tests/unit/raft/log/test_log_submitter \

@@ -12,6 +12,7 @@
 #include "base/core/memory.h"
 #include "base/core/queue.h"
 #include "raft/model/identity.h"
+#include "raft/log/ignored_errors.h"
 #include "raft/log/loaded.h"
 #include "raft/log/log_submitter.h"
 #include "raft/log/preallocation.h"
@@ -52,6 +53,7 @@ struct disk {
                         const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb cb);
     struct reached *reached;
     struct raft_tracer tracer;
+    struct ignored_errors ignored_errors;
     struct disk_options options;
     bool failed;
     struct error trouble; /* STATUS_OK: there is none. */
@@ -100,10 +102,14 @@ static void on_trace(struct raft_tracer *tracer, int type, const void *info)
     struct disk *disk = tracer->impl;
     const char *message;
 
-    if (type != RAFT_TRACER_DIAGNOSTIC || disk->failed) {
+    if (type != RAFT_TRACER_DIAGNOSTIC) {
         return;
     }
     message = details->diagnostic.message;
+    ignored_errors_watch(&disk->ignored_errors, message);
+    if (disk->failed) {
+        return;
+    }
     if (begins_with(message, RETRY_TRACE)) {
         fail(disk, message + strlen("retry "));
     } else if (begins_with(message, WAITING_TRACE)) {

@@ -1,0 +1,36 @@
+/* If libraft's UvList() cannot read the directory of the log, it leaves its results uninitialized,
+ * and two of its callers free them. A statically linked libraft calls this wrapper instead
+ * (configure.ac: -Wl,--wrap). With a shared libraft, this file is not linked into the program. */
+#include <stddef.h>
+#include <string.h>
+
+#include <uv.h>
+
+#include "base/core/shortage.h"
+#include "base/os/log.h"
+
+typedef int listing_fn(void *uv, void **snapshots, size_t *n_snapshots, void **segments,
+                       size_t *n_segments, char *message);
+
+listing_fn listing_of_libraft __asm__("__real_UvList");
+listing_fn listing_for_libraft __asm__("__wrap_UvList");
+
+int listing_for_libraft(void *uv, void **snapshots, size_t *n_snapshots, void **segments,
+                        size_t *n_segments, char *message)
+{
+    int rv;
+
+    message[0] = '\0'; /* Not every failure sets it. */
+    rv = listing_of_libraft(uv, snapshots, n_snapshots, segments, n_segments, message);
+    if (rv == 0) {
+        return 0;
+    }
+    *snapshots = NULL;
+    *segments = NULL;
+    if (strstr(message, uv_strerror(UV_ENOMEM)) != NULL) {
+        shortage_exit("could not list the files of the log");
+    }
+    /* Most callers discard the message. */
+    log_error("raft", "could not list the files of the log: %s", message);
+    return rv;
+}
