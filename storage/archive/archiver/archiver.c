@@ -139,7 +139,8 @@ static enum status watch_other(struct archiver *archiver, struct error *error)
     archiver->jobs.test_failure[0] = '\0'; /* The other one tries. */
     archiver->jobs.full_failure[0] = '\0';
     archiver_give_up_merge(archiver);
-    if (clock_ms() >= archiver->watch_due_ms) {
+    /* A turn that skips the check would count as a recovery. */
+    if (archiver->n_retries > 0 || clock_ms() >= archiver->watch_due_ms) {
         archiver->watch_due_ms = clock_ms() + archiver->options.schedule.stand_in_ms / 4;
         archiver->known_index = 0; /* Who archives tells what is lost. */
         status = archiver_load_catalog(archiver, error);

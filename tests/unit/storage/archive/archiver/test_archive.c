@@ -469,17 +469,24 @@ static void an_encrypted_archive_needs_its_key(void **state)
     master_keys_close(keys);
 }
 
+/* Puts a file in the place of the directory, and stores its name in @path. */
+static void block_repository(const struct archive_fixture *f, char *path, size_t size)
+{
+    FILE *file;
+
+    (void)snprintf(path, size, "%s/archive", f->directory);
+    file = fopen(path, "w");
+    assert_non_null(file);
+    assert_int_equal(fclose(file), 0);
+}
+
 static void a_repository_that_fails_is_told_and_tried_again(void **state)
 {
     struct archive_fixture *f = *state;
     struct archiver_status status;
     char path[128];
-    FILE *file;
 
-    (void)snprintf(path, sizeof path, "%s/archive", f->directory);
-    file = fopen(path, "w"); /* A file in the place of the directory. */
-    assert_non_null(file);
-    assert_int_equal(fclose(file), 0);
+    block_repository(f, path, sizeof path);
     archive_fixture_open_archiver(f);
     archive_fixture_go_on(f, 10);
     assert_true(await_condition(archive_fixture_has_failed, f->archiver));
@@ -493,6 +500,37 @@ static void a_repository_that_fails_is_told_and_tried_again(void **state)
     assert_string_equal(status.error, "");
     archive_fixture_close_archiver(f);
     archive_fixture_check_latest(f);
+}
+
+static bool has_retried_or_stands_by(void *data)
+{
+    struct archive_fixture *f = data;
+    struct archiver_status status;
+
+    archiver_status(f->archiver, &status);
+    return status.failures > 1 || status.activity == ARCHIVER_STANDBY;
+}
+
+static void a_node_that_is_not_chosen_reports_a_failure_until_it_ends(void **state)
+{
+    struct archive_fixture *f = *state;
+    struct archiver_status status;
+    char path[128];
+
+    block_repository(f, path, sizeof path);
+    archive_fixture_use_shared(f);
+    f->is_chosen = false;
+    archive_fixture_open_archiver(f);
+    assert_true(await_condition(has_retried_or_stands_by, f));
+    archiver_status(f->archiver, &status);
+    assert_int_equal(status.activity, ARCHIVER_FAILING);
+    assert_non_null(strstr(status.error, path));
+
+    assert_int_equal(unlink(path), 0);
+    assert_true(await_condition(stands_by, f));
+    archiver_status(f->archiver, &status);
+    assert_string_equal(status.error, "");
+    archive_fixture_close_archiver(f);
 }
 
 int main(void)
@@ -531,6 +569,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_encrypted_archive_needs_its_key, archive_fixture_setup,
                                         archive_fixture_teardown),
         cmocka_unit_test_setup_teardown(a_repository_that_fails_is_told_and_tried_again,
+                                        archive_fixture_setup, archive_fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_node_that_is_not_chosen_reports_a_failure_until_it_ends,
                                         archive_fixture_setup, archive_fixture_teardown),
     };
 
