@@ -17,9 +17,9 @@ let page
 after(() => browser.close())
 afterEach(() => assertClean(page))
 
-async function openOn(node, view) {
+async function openOn(node, view, options) {
   await page?.close()
-  page = await openPage(browser, `${node.url}/ui/#/${view}`, { ignoreHTTPSErrors: true })
+  page = await openPage(browser, `${node.url}/ui/#/${view}`, { ignoreHTTPSErrors: true, ...options })
   await signIn(page, cluster.token)
 }
 
@@ -64,6 +64,7 @@ test('each of 5000 tasks starts over once when the leader is killed during their
   await openOn(
     nodes.find((it) => it !== leader),
     'agents?ns=default&id=bot',
+    { usesRoutes: true },
   )
 
   // The second step is executed, but its answer is lost. Some tasks have failed again by then, and must stay failed.

@@ -62,7 +62,7 @@ test('signing out forgets the token', async () => {
 })
 
 test('after tls-required, the page links to itself with https://', async () => {
-  const plain = await openPage(browser, link.replace('https:', 'http:'))
+  const plain = await openPage(browser, link.replace('https:', 'http:'), { usesRoutes: true })
   await plain.getByLabel('Token').fill(cluster.token)
   // A node gives this answer only to other machines, as at the end of a tunnel.
   const json = { type: '/problems/tls-required', detail: 'the token was sent without encryption' }

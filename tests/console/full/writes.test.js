@@ -28,9 +28,9 @@ await createTasks(
 let page
 
 after(() => browser.close())
-beforeEach(
-  async () => (page = await openPage(browser, `${cluster.nodes[0].url}/ui/#/agents?ns=default&id=bot&task=t0`)),
-)
+beforeEach(async () => {
+  page = await openPage(browser, `${cluster.nodes[0].url}/ui/#/agents?ns=default&id=bot&task=t0`, { usesRoutes: true })
+})
 afterEach(async () => {
   assertClean(page)
   await page.close()
@@ -85,7 +85,7 @@ test('a response that keeps arriving outlasts the limit of an attempt', async (t
   await once(link.listen(0, '127.0.0.1'), 'listening')
   t.after(() => stopServer(link))
   // A page of its own, because its requests are diverted to another origin.
-  const slow = await openPage(browser, page.url())
+  const slow = await openPage(browser, page.url(), { usesRoutes: true })
   t.after(() => slow.close())
   const url = `http://127.0.0.1:${link.address().port}`
   await slow.route('**/default/sessions*', (route) => route.continue({ url }))

@@ -21,8 +21,11 @@ export function launchBrowser(...flags) {
 /**
  * Opens the URL in a context of its own, with Playwright's `options` such as `colorScheme` and `ignoreHTTPSErrors`.
  * `page.record` has the `errors` of scripts, the `violations` of the policy, and all `requests`.
+ *
+ * Set `usesRoutes` if the test calls `page.route()` without reloading. Chromium starts to intercept the requests of an open
+ * page some time after that call has returned, so this option starts the interception before the page loads.
  */
-export async function openPage(browser, url, options = {}) {
+export async function openPage(browser, url, { usesRoutes, ...options } = {}) {
   const page = await browser.newPage({ viewport: { width: 1440, height: 900 }, ...options })
   const record = { errors: [], violations: [], requests: [] }
   page.record = record
@@ -40,6 +43,7 @@ export async function openPage(browser, url, options = {}) {
       globalThis.recordViolation(`${it.violatedDirective} ${it.blockedURI}`),
     ),
   )
+  if (usesRoutes) await page.route('**', (route) => route.fallback())
   await page.goto(url)
   return page
 }
