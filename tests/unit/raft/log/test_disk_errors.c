@@ -73,6 +73,43 @@ static int replace_entries(struct disk_fixture *f, const struct trial *trial)
     return f->append_status;
 }
 
+/* A segment has room for only one such entry. */
+static void append_large_entry(struct disk_fixture *f)
+{
+    static char payload[5U << 20] = "written";
+
+    disk_fixture_append_bytes(f, payload, sizeof payload);
+    disk_fixture_run_until(f, &f->n_appended, f->n_appended + 1);
+}
+
+/* Entry 1 is lost with its segment. Entries 2 and 3 are in an open segment, so the log seems to end
+ * at index 2, which the file "reached" accepts. */
+static int remove_segment(struct disk_fixture *f, const struct trial *trial)
+{
+    (void)trial;
+    assert_int_equal(chdir(f->directory), 0);
+    disk_fixture_start(f, 0);
+    disk_record_reach(f->disk);
+    append_large_entry(f);
+    assert_int_equal(unlink("open-1"), 0);
+    append_large_entry(f);
+    disk_fixture_append(f);
+    disk_fixture_run_until(f, &f->n_appended, N_ENTRIES);
+    return f->append_status;
+}
+
+/* libraft closes segments in order, so it has then failed to close the removed one. */
+static int remove_segment_and_close_next(struct disk_fixture *f, const struct trial *trial)
+{
+    assert_int_equal(remove_segment(f, trial), 0);
+    append_large_entry(f);
+    while (access("0000000000000002-0000000000000003", F_OK) != 0) {
+        assert_false(f->is_late);
+        (void)uv_run(&f->loop, UV_RUN_ONCE);
+    }
+    return f->append_status;
+}
+
 static int count_entries(struct disk_fixture *f, const struct trial *trial)
 {
     (void)trial;
@@ -196,6 +233,24 @@ static void a_segment_that_cannot_be_closed_stops_the_process(void **state)
     expect_stop(*state, (struct trial){&rename_error, UV_EIO, 2}, "open-1: rename: i/o error");
 }
 
+static void the_stored_index_reveals_a_removed_segment(void **state)
+{
+    struct disk_fixture *f = *state;
+
+    assert_int_equal(run_child(f, remove_segment, NULL), 0);
+    assert_int_equal(disk_fixture_try(f, N_ENTRIES), STATUS_MISMATCH);
+    assert_non_null(strstr(f->error.text, "ends at index 2"));
+}
+
+static void the_next_closed_segment_reveals_a_removed_segment(void **state)
+{
+    struct disk_fixture *f = *state;
+
+    assert_int_equal(run_child(f, remove_segment_and_close_next, NULL), 0);
+    assert_int_equal(disk_fixture_try(f, 0), STATUS_CORRUPT);
+    assert_non_null(strstr(f->error.text, "starting at index 1 are missing"));
+}
+
 static void a_failed_listing_is_an_error(void **state)
 {
     require_static_libraft();
@@ -222,6 +277,8 @@ int main(void)
         TEST(a_truncation_that_cannot_remove_stops_the_process),
         TEST(a_truncation_that_fails_halfway_leaves_a_log_that_is_refused),
         TEST(a_segment_that_cannot_be_closed_stops_the_process),
+        TEST(the_stored_index_reveals_a_removed_segment),
+        TEST(the_next_closed_segment_reveals_a_removed_segment),
         TEST(a_failed_listing_is_an_error),
         TEST(a_listing_without_memory_names_the_cause),
     };
