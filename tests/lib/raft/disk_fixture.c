@@ -119,19 +119,27 @@ static void on_appended(struct raft_io_append *request, int status)
     f->append_status = status;
 }
 
-void disk_fixture_append(struct disk_fixture *f)
-{
-    static char payload[PAYLOAD_BYTES] = "written";
-
-    disk_fixture_append_bytes(f, payload, sizeof payload);
-}
-
-void disk_fixture_append_bytes(struct disk_fixture *f, char *payload, size_t size)
+static void append_bytes(struct disk_fixture *f, char *payload, size_t size)
 {
     f->entry =
         (struct raft_entry){.term = 1, .type = RAFT_COMMAND, .buf = {.base = payload, .len = size}};
     f->request.data = f;
     assert_int_equal(f->io->append(f->io, &f->request, &f->entry, 1, on_appended), 0);
+}
+
+void disk_fixture_append(struct disk_fixture *f)
+{
+    static char payload[PAYLOAD_BYTES] = "written";
+
+    append_bytes(f, payload, sizeof payload);
+}
+
+void disk_fixture_write(struct disk_fixture *f, unsigned n, char *payload, size_t size)
+{
+    for (unsigned i = 0; i < n; i++) {
+        append_bytes(f, payload, size);
+        disk_fixture_run_until(f, &f->n_appended, f->n_appended + 1);
+    }
 }
 
 void disk_fixture_run_until(struct disk_fixture *f, const unsigned *count, unsigned wanted)

@@ -43,8 +43,8 @@ enum status disk_fixture_try(struct disk_fixture *f, uint64_t stored);
 /* Open, load what is there, and begin. */
 void disk_fixture_start(struct disk_fixture *f, uint64_t stored);
 void disk_fixture_append(struct disk_fixture *f);
-/* One entry. @payload is borrowed until it is written. */
-void disk_fixture_append_bytes(struct disk_fixture *f, char *payload, size_t size);
+/* Append @n entries, and wait until each is written. */
+void disk_fixture_write(struct disk_fixture *f, unsigned n, char *payload, size_t size);
 /* Let time pass until *@count is @wanted. */
 void disk_fixture_run_until(struct disk_fixture *f, const unsigned *count, unsigned wanted);
 

@@ -228,10 +228,7 @@ static void a_log_of_many_files_is_whole_at_the_next_start(void **state)
     struct disk_fixture *next = disk_fixture_next(f->directory);
 
     disk_fixture_start(f, 0);
-    for (unsigned n = 1; n <= 14; n++) {
-        disk_fixture_append_bytes(f, payload, sizeof payload);
-        disk_fixture_run_until(f, &f->n_appended, n);
-    }
+    disk_fixture_write(f, 14, payload, sizeof payload);
     while (f->loop.active_reqs.count > 0) { /* Until the pool has closed and made its files. */
         assert_false(f->is_late);
         (void)uv_run(&f->loop, UV_RUN_ONCE); /* Says whether handles are left; there are. */

@@ -78,8 +78,7 @@ static void append_large_entry(struct disk_fixture *f)
 {
     static char payload[5U << 20] = "written";
 
-    disk_fixture_append_bytes(f, payload, sizeof payload);
-    disk_fixture_run_until(f, &f->n_appended, f->n_appended + 1);
+    disk_fixture_write(f, 1, payload, sizeof payload);
 }
 
 /* Entry 1 is lost with its segment. Entries 2 and 3 are in an open segment, so the log seems to end

@@ -39,10 +39,7 @@ static int teardown(void **state)
 
 static void append(struct disk_fixture *f, unsigned n, size_t size)
 {
-    for (unsigned i = 0; i < n; i++) {
-        disk_fixture_append_bytes(f, payload, size);
-        disk_fixture_run_until(f, &f->n_appended, f->n_appended + 1);
-    }
+    disk_fixture_write(f, n, payload, size);
 }
 
 static const char *path_of(const struct disk_fixture *f, const char *name)
