@@ -24,6 +24,7 @@ EXTRA_DIST += \
 	tools/container-cli \
 	tools/containers.sh \
 	tools/coverage.sh \
+	tools/javascript \
 	tools/dev \
 	tools/fetch-libraft \
 	tools/free-ports.sh \

@@ -3,12 +3,12 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 
 const FOLDER = 'clients/typescript'
-// The root has its own tools, and its own scripts are not all ES modules.
+// The root needs only the compiler, and its own scripts are not all ES modules.
 const NOT_COPIED = ['type', 'files', 'scripts', 'devDependencies']
+const COMPILER = ['@types/node', 'typescript']
 
 const path = new URL('../../../package.json', import.meta.url)
 const current = readFileSync(path, 'utf8')
-const { devDependencies, overrides } = JSON.parse(current)
 const client = JSON.parse(
   readFileSync(new URL('../package.json', import.meta.url), 'utf8').replaceAll('"./dist/', `"./${FOLDER}/dist/`),
 )
@@ -17,8 +17,7 @@ const root = {
   private: true,
   files: [...client.files, 'package.json', 'README.md'].map((name) => `${FOLDER}/${name}`),
   scripts: { prepare: `node ${FOLDER}/scripts/build.js --noCheck --noResolve` },
-  devDependencies,
-  overrides,
+  devDependencies: Object.fromEntries(COMPILER.map((name) => [name, client.devDependencies[name]])),
 }
 const wanted = `${JSON.stringify(root, null, 2)}\n`
 
