@@ -91,6 +91,29 @@ static void a_lost_cluster_comes_back_from_its_archive(void **state)
     f->passed = true;
 }
 
+static void a_lost_cluster_comes_back_from_a_prepared_restore(void **state)
+{
+    struct archived_cluster *f = *state;
+    char prepared[CLUSTER_MAX_PATH + 16];
+    char cluster_id[40];
+
+    archived_cluster_need(f);
+    archived_cluster_write(f);
+    archived_cluster_await_writes(f, MANY_WRITES);
+    archived_cluster_await(f, atomic_load(&f->writers.revision));
+    (void)snprintf(prepared, sizeof prepared, "%s/prepared", f->cluster.directory);
+    assert_true(command_line_run(&f->cli, "restore '%s' --data-dir %s --prepare --delay 0s -o json",
+                                 f->place.url, prepared));
+    archived_cluster_await_progress(f);
+    archived_cluster_stop_writing(f);
+    archived_cluster_await(f, atomic_load(&f->writers.revision));
+
+    f->prepared = prepared;
+    archived_cluster_lose_all(f, cluster_id);
+    archived_cluster_check_writes(f);
+    f->passed = true;
+}
+
 /* Write a file with @size letters, and return whether the command line appends it as an event. */
 static bool append_letters(struct archived_cluster *f, unsigned size)
 {
@@ -216,6 +239,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_lost_cluster_comes_back_from_its_archive),
+        TEST(a_lost_cluster_comes_back_from_a_prepared_restore),
         TEST(the_largest_event_is_in_the_archive_and_in_snapshots),
         TEST(nothing_is_restored_over_data_or_without_being_asked_for),
         TEST(a_repository_that_is_away_holds_up_nobody),

@@ -264,6 +264,9 @@ void archived_cluster_lose_all(struct archived_cluster *f, char old_cluster_id[4
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         assert_true(remove_tree(f->cluster.nodes[i].data_directory));
     }
+    if (f->prepared != NULL) {
+        assert_int_equal(rename(f->prepared, f->cluster.nodes[2].data_directory), 0);
+    }
     if (!archived_cluster_restore(f, 2)) {
         fail_msg("see holdfast.log in %s", f->cluster.directory);
     }

@@ -15,6 +15,7 @@ struct archived_cluster {
     struct writers writers;
     struct command_line cli;
     uint64_t random;
+    const char *prepared; /* If set, archived_cluster_lose_all() finishes the restore there. */
     bool passed; /* Set by a test at its end: what it made is removed. */
     /* Private. */
     bool is_open;
