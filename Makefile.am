@@ -96,6 +96,8 @@ run_tests = $(MAKE) check-TESTS TEST_SUITE_LOG=$@.log
 if HAVE_CMOCKA
 test-helpers: all $(check_DATA)
 preloads: $(preloads)
+feature-programs: all $(preloads) $(feature_programs)
+slow-unit-programs: all $(preloads) $(slow_unit_tests)
 unit-programs: all $(preloads) $(unit_tests)
 sim-programs: $(sim_tests)
 cluster-programs: test-helpers $(cluster_tests)
@@ -122,7 +124,8 @@ check-deploy: suite-programs
 chaos: all $(check_DATA) $(suite_helpers) tests/faults/test_chaos
 	$(AM_TESTS_ENVIRONMENT) HOLDFAST_CHAOS_SECONDS=$${CHAOS_SECONDS:-0} tests/faults/test_chaos
 else
-test-helpers unit-programs sim-programs cluster-programs suite-programs check-unit check-sim check-cluster \
+feature-programs slow-unit-programs \
+		test-helpers unit-programs sim-programs cluster-programs suite-programs check-unit check-sim check-cluster \
 		check-faults check-interop check-manual check-deploy check-clients chaos:
 	$(AM_V_at)$(NO_CMOCKA)
 endif
@@ -130,6 +133,9 @@ endif
 # One line for each program in LIST, for tools/run-tests.
 list-tests:
 	@printf '%s\n' $(LIST)
+
+clean-objects: mostlyclean-compile
+	rm -f $(preloads)
 
 # The released programs that test_upgrade built; the package, and what it is installed on.
 clean-local:
@@ -165,4 +171,4 @@ lint:
 
 .PHONY: preloads chaos check-clients check-cluster check-deploy check-execution check-faults check-includes check-interop \
 	check-manual check-sim check-test-lists check-unit cluster-programs fuzzers lint list-tests sim \
-	sim-mutations sim-programs suite-programs test-helpers unit-programs
+	sim-mutations sim-programs suite-programs test-helpers unit-programs clean-objects feature-programs slow-unit-programs

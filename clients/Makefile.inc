@@ -1,6 +1,6 @@
 # The client libraries and the examples. Their own tools build them; "make check" runs their tests.
 
-# The default tier.
+# The part "default".
 client_tests = \
 	clients/python/tests/_async/test_calls.py \
 	clients/python/tests/_async/test_conformance.py \
@@ -36,9 +36,10 @@ client_tests = \
 	clients/typescript/test/steps.test.js \
 	clients/typescript/test/testing.test.js \
 	clients/typescript/test/worker.test.js \
+	tests/cluster/api/test_console_files.py \
 	tests/cluster/api/test_fields.py \
 	tests/console/test_console.js
-EXTRA_DIST += tests/cluster/api/test_fields.py
+EXTRA_DIST += tests/cluster/api/test_console_files.py tests/cluster/api/test_fields.py
 
 # The suite "clients".
 clients_tests = \

@@ -149,7 +149,57 @@ unit_tests += \
 	tests/unit/lib/test_linearizability
 EXTRA_DIST += tests/golden tests/released
 
-# --- real processes: the default tier ---------------------------------------------------------------
+# --- "tools/dev test": each feature once ------------------------------------------------------------
+
+# Programs from the lists of the other parts, the longest first. Together with their compilation, they may take 180 s of
+# CPU time. A new feature adds one case here, and a row to the table in docs/internals/testing.md.
+feature_tests = \
+	tests/faults/platform/test_platform \
+	tests/faults/platform/test_repair \
+	tests/faults/platform/test_clocks \
+	clients/typescript/test/families.test.js \
+	tests/cluster/api/test_fields.py \
+	$(feature_programs) \
+	clients/python/tests/test_chat_turn.py \
+	clients/python/tests/test_steps.py \
+	clients/typescript/test/chat-turn.test.js \
+	clients/typescript/test/full/ag-ui.test.js \
+	clients/typescript/test/full/ai.test.js \
+	clients/typescript/test/full/chat-search.test.js \
+	clients/typescript/test/full/express-session.test.js \
+	clients/typescript/test/search.test.js \
+	clients/typescript/test/steps.test.js \
+	tests/cluster/api/test_console_files.py
+feature_programs = \
+	tests/cluster/api/test_check \
+	tests/cluster/backup/test_archive \
+	tests/cluster/backup/test_archive_s3 \
+	tests/cluster/backup/test_namespace_restore \
+	tests/cluster/backup/test_postgres \
+	tests/cluster/backup/test_snapshot \
+	tests/cluster/nodes/test_ecs_log \
+	tests/cluster/nodes/test_members \
+	tests/cluster/nodes/test_sentry
+
+# Of these programs, only one case runs. In the names of Node.js tests, an underscore matches any character.
+feature_cases = \
+	ag-ui.test.js:two_turns_store_each_message_once_and_deliver_the_last_event__and_reading_creates_nothing \
+	ai.test.js:send \
+	chat-search.test.js:case_and_accents_do_not_matter__and_the_snippet_keeps_them \
+	express-session.test.js:the_code_of_the_page_logs_in_and_out \
+	test_archive:a_lost_cluster_comes_back_from_a_prepared_restore \
+	test_check:it_passes_through_each_node_and_leaves_nothing \
+	test_clocks:after_90_days_time_is_held_until_it_is_accepted \
+	test_ecs_log:a_cluster_logs_ecs_from_its_start_to_its_end \
+	test_members:one_node_becomes_five_and_three_under_load \
+	test_namespace_restore:deleted_data_comes_back_while_the_tenant_writes \
+	test_platform:loopback \
+	test_postgres:a_database_keeps_the_contract \
+	test_repair:one_intact_state_heals_the_others \
+	test_sentry:an_error_is_sent_while_the_node_runs \
+	test_snapshot:a_snapshot_under_load_becomes_a_cluster
+
+# --- real processes: the part "default" -------------------------------------------------------------
 
 cluster_tests = \
 	tests/cluster/api/test_activity \
@@ -315,35 +365,47 @@ deploy_scripts = \
 	tests/deploy/test_release_installed \
 	tests/deploy/test_tarball
 
-# Variants and slow tests of all suites, which .ci/run skips. They run each night and before a release.
+# The tests of all suites that .ci/run omits, with the reasons. They run each night and before a release.
+#
+# These install other versions or packages from the registries.
 release_tests = \
 	clients/python/tests/full/test_fixtures.py \
-	clients/python/tests/full/test_langgraph_postgres.py \
 	clients/python/tests/full/test_package.py \
 	clients/typescript/test/full/ai-versions.test.js \
 	clients/typescript/test/full/copilotkit.test.js \
 	clients/typescript/test/full/oldest-peers.test.js \
 	clients/typescript/test/full/package.test.js \
 	clients/typescript/test/full/runners.test.js \
+	tests/interop/test_bugsink
+# These need Ceph, containers, Kubernetes, a Debian machine or the files of a release.
+release_tests += \
 	tests/deploy/test_chart \
 	tests/deploy/test_image \
+	tests/deploy/test_package \
 	tests/deploy/test_package_on_debian_13 \
 	tests/deploy/test_release \
 	tests/deploy/test_release_installed \
 	tests/deploy/test_tarball \
+	tests/interop/test_large_state_s3 \
+	tests/interop/test_s3
+# These repeat another test in a second language, or with other settings.
+release_tests += \
+	clients/python/tests/full/test_langgraph_model.py \
+	clients/python/tests/full/test_langgraph_postgres.py \
 	tests/faults/platform/test_large_state_postgres \
-	tests/faults/platform/test_memory_limit \
 	tests/faults/platform/test_regions_without_tls \
-	tests/faults/test_catch_up \
 	tests/faults/test_encrypted_nodes \
+	tests/released/test_clients_full
+# These test large amounts, long waits or the benchmarks.
+release_tests += \
+	tests/console/full/scale.test.js \
+	tests/faults/platform/test_memory_limit \
+	tests/faults/test_catch_up \
 	tests/interop/test_bench_answers \
 	tests/interop/test_bench_compare \
 	tests/interop/test_bench_large \
 	tests/interop/test_bench_regions \
-	tests/interop/test_bugsink \
-	tests/interop/test_key_rotation.mjs \
-	tests/interop/test_large_state_s3 \
-	tests/released/test_clients_full
+	tests/interop/test_key_rotation.mjs
 
 # Tests of a suite that keep all cores busy with their own parallel jobs. Beside other tests, those jobs
 # exceed their time limits, so tools/run-tests runs each of these alone.
@@ -351,8 +413,8 @@ exclusive_tests = tests/released/test_clients_full
 
 # Tests that take many times as long under the sanitizers, the longest first. .ci/run runs them only
 # without sanitizers.
-slow_under_sanitizers = \
-	$(sim_tests) \
+slow_under_sanitizers = $(sim_tests) $(slow_unit_tests)
+slow_unit_tests = \
 	tests/unit/api/data/test_turn_costs \
 	tests/unit/storage/archive/backup/test_large_fulls \
 	tests/unit/formats/test_released_interface \
@@ -393,9 +455,12 @@ unit_tests += \
 	tests/sim/test_standby_lag
 
 # The part "sim": programs with long or random runs, the longest first.
-sim_tests = \
+sim_tests = $(repair_sim_tests) $(other_sim_tests)
+# With all rounds, each of these would take over an hour under the sanitizers, so there they make few.
+repair_sim_tests = \
 	tests/sim/test_false_alarms \
-	tests/sim/test_repairs \
+	tests/sim/test_repairs
+other_sim_tests = \
 	tests/sim/test_sim \
 	tests/sim/test_zones \
 	tests/sim/test_lost_disks \

@@ -4,7 +4,7 @@
 
 # "tools/dev build" and "test" share this directory, so that the product is compiled once. Both lock it while they build.
 shared_build=$top/build
-# "tools/dev build" accepts warnings, because a newer compiler may have new ones. It appends its messages to this file.
+# Without --full, they accept warnings, because a newer compiler may have new ones. They append their messages to this file.
 unchecked_messages=$shared_build/without-werror.out
 
 # Set "optimized", "quick" and "clang" to arguments of configure, for the programs that are installed now.
@@ -24,8 +24,8 @@ choose_compilers() {
     clang=(--enable-werror "CC=${ccache}clang" 'CFLAGS=-O1 -gline-tables-only' "$linker")
 }
 
-# Remove the objects if one of them had a warning, so that the tests compile them again with -Werror.
+# Remove the objects if one of them had a warning, so that --full=PARTS and CI compile them again with -Werror.
 discard_unchecked_objects() {
-    ! grep -qsE 'warning:|\[-W' "$unchecked_messages" || flock "$shared_build" make -s -C "$shared_build" mostlyclean-compile
+    ! grep -qsE 'warning:|\[-W' "$unchecked_messages" || flock "$shared_build" make -s -C "$shared_build" clean-objects
     rm -f "$unchecked_messages"
 }

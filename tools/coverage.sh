@@ -22,7 +22,7 @@ clear_profiles() {
     local program
     rm -rf "$profiles"
     mkdir -m 777 "$profiles"
-    for program in holdfast holdfastd tests/holdfastd_next; do "$main/$program" --version >/dev/null; done
+    for program in holdfast holdfastd tests/holdfastd_next; do [ ! -e "$main/$program" ] || "$main/$program" --version >/dev/null; done
     chmod 666 "$profiles"/*
 }
 

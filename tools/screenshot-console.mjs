@@ -1,5 +1,5 @@
 // Makes the README's picture of the console: starts three nodes, gives them work for some minutes, and kills the
-// leader once. It needs what "tools/dev test" installs, and pngquant, which makes the file small.
+// leader once. It needs what "tools/dev setup --full=default" installs, and pngquant, which makes the file small.
 //
 // usage: HOLDFASTD=build/holdfastd node tools/screenshot-console.mjs docs/console.png [MINUTES]
 import { execFileSync } from 'node:child_process'

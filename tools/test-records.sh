@@ -6,6 +6,12 @@ all_parts='default sanitizers races lint distcheck sim mutations fuzz deploy fau
 record=  # The file of the commit. It has the lines "PART passed" and "PART failed NAME", and only grows.
 pending= # While a run is recorded: a directory for each part, with a file for each check that has not passed yet.
 
+# These parts take hours, and read none of these paths. Their results hold for every commit that differs only there.
+# The list names what they cannot read, so that a forgotten path only causes another run.
+core_parts='sanitizers races sim mutations fuzz'
+unread_by_core='(clients/(typescript|python/(src|docs))|docs/internals|examples|tests/(console|deploy|interop|manual))/|(README|CONTRIBUTING)\.md$'
+core_record= # Their file, which is named after a hash of all other paths.
+
 # Root may run the tests in another user's clone.
 git_here() { git -c safe.directory='*' --no-optional-locks -C "$top" "$@"; }
 
@@ -21,13 +27,17 @@ open_record() {
     local commit
     commit=$(clean_commit) || return 1
     record=$(cd "$top" && realpath "$(git_here rev-parse --git-common-dir)")/holdfast-tests/$commit
+    core_record=${record%/*}/core-$(git_here ls-tree -r "$commit" | grep -vE $'\t'"($unread_by_core)" | git_here hash-object --stdin)
 }
+
+# record_of PART
+record_of() { if [[ " $core_parts " == *" $1 "* ]]; then echo "$core_record"; else echo "$record"; fi; }
 
 # status_of PART: "failed", "passed" or "missing". A later pass does not undo a failure.
 status_of() {
-    if grep -qs "^$1 failed" "$record"; then
+    if grep -qs "^$1 failed" "$(record_of "$1")"; then
         echo failed
-    elif grep -qsx "$1 passed" "$record"; then
+    elif grep -qsx "$1 passed" "$(record_of "$1")"; then
         echo passed
     else
         echo missing
@@ -41,13 +51,13 @@ parts_that_are() {
 }
 
 describe_record() {
-    local commit=${record##*/} failed_parts missing_parts
+    local commit=${record##*/} part failed_parts missing_parts
     failed_parts=$(parts_that_are failed)
     missing_parts=$(parts_that_are missing)
     [ -n "$failed_parts$missing_parts" ] || echo "Every part of the full tests has passed on ${commit:0:8}."
     if [ -n "$failed_parts" ]; then
         echo "These parts of the full tests have failed on ${commit:0:8}, so a release needs a new commit:"
-        sed -n 's/^\([a-z]*\) failed /  \1: /p' "$record" | sort -u
+        for part in ${failed_parts//,/ }; do sed -n "s/^$part failed /  $part: /p" "$(record_of "$part")"; done | sort -u
     fi
     [ -z "$missing_parts" ] || printf '%s\n' "These parts of the full tests have not passed on ${commit:0:8} yet: $missing_parts" \
         'To run them: tools/dev test --full --resume'
@@ -75,7 +85,7 @@ begin_record() {
         say "this run is not recorded for a release, because $obstacle"
         return
     fi
-    { mkdir -p "${record%/*}" && : >>"$record"; } || die "cannot record the results in $record"
+    { mkdir -p "${record%/*}" && touch "$record" "$core_record"; } || die "cannot record the results in $record"
     pending=$builds/pending
     rm -rf "$pending"
     for part in $parts; do
@@ -103,11 +113,11 @@ record_pass() {
     rm "$pending/$1/${2//\//:}"
     rmdir "$pending/$1" 2>/dev/null || return 0 # Others are pending.
     if [ "$(clean_commit)" = "${record##*/}" ]; then
-        echo "$1 passed" >>"$record"
+        echo "$1 passed" >>"$(record_of "$1")"
     else
         say "the part $1 is not recorded, because the source has changed during the run"
     fi
 }
 
 # record_failure PART CHECK
-record_failure() { [[ -z $pending || $1 == build ]] || echo "$1 failed $2" >>"$record"; }
+record_failure() { [[ -z $pending || $1 == build ]] || echo "$1 failed $2" >>"$(record_of "$1")"; }

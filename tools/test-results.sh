@@ -9,6 +9,8 @@ reasons=   # Of the failures.
 durations= # A line for each program or command: seconds, seconds of CPU time, part, name.
 omitted=   # A line for each that did not run: why, part, name.
 
+not_run_line='(^|\*\*\* |^lint: )NOT RUN'
+
 say() { printf '%4d s  %s\n' "$SECONDS" "$*" >&2; }
 
 # The time of booting by the system clock. It changes only when that clock is set.
@@ -24,10 +26,29 @@ remember() {
     reasons+="$1"$'\n'"${why:-$(without_noise "$2" | tail -n 5)}"$'\n'
 }
 
-# omit WHY PART NAME: the reason is "deadline", "release" or "machine".
-omit() {
-    omitted+="$*"$'\n'
-    [ "$1" = release ] || skipped=$((skipped + 1))
+# omit WHY PART NAME: the reason is "release" or "machine".
+omit() { omitted+="$*"$'\n'; }
+
+# fail_because NAME REASON
+fail_because() {
+    failed=$((failed + 1))
+    reasons+="$1"$'\n'"$2"$'\n'
+}
+
+# count_skips PART NAME OUTPUT [1]: the tests in this output that did not run; with 1, the whole program did not. If ALLOWED_SKIPS
+# is set, that is a failure. A line "NAME NUMBER REASON" in that file allows a program to skip up to this number of its tests.
+count_skips() {
+    local n n_lines allowed
+    n=$(tests_that 'SKIPPED ' "$3")
+    n_lines=$(grep -caE "$not_run_line" "$3") || true
+    n=$((n > n_lines ? n : n_lines > 0 ? n_lines : ${4:-0}))
+    [ "$n" -gt 0 ] || return 0
+    skipped=$((skipped + n))
+    omit machine "$1" "$2 ($n)"
+    [ -n "${ALLOWED_SKIPS:-}" ] || return 0
+    allowed=$(awk -v name="$2" '$1 == name && NF > 2 { n = $2 } END { print n + 0 }' "$ALLOWED_SKIPS")
+    [[ $n -le $allowed && $# -eq 3 ]] ||
+        fail_because "$2" "$(echo "Tests did not run, and ${ALLOWED_SKIPS#"$top"/} does not allow that." && grep -aE -m 5 'NOT RUN|SKIP' "$3")"
 }
 
 # duration_in OUTPUT: the seconds and the CPU seconds that tests/lib/shell/timed has printed.
@@ -35,17 +56,12 @@ duration_in() {
     grep -a '^took .*CPU' "$1" | tr , . | LC_ALL=C awk '{ seconds = $2; cpu = $5 + $8 } END { print seconds + 0, cpu + 0 }' || true
 }
 
-is_too_late_in() { grep -qax 'NOT RUN: the deadline has passed' "$1"; }
-
 # count PART NAME STATUS OUTPUT: one check, which ended with this status and wrote to this file.
 count() {
-    if is_too_late_in "$4"; then
-        omit deadline "$1" "$2"
-        return
-    fi
     durations+="$(duration_in "$4") $1 $2"$'\n'
     if [ "$3" -eq 0 ]; then
         [ "$1" = build ] || passed=$((passed + 1))
+        count_skips "$1" "$2" "$4"
         record_pass "$1" "$2" "$4"
         say "$2: passed"
     else
@@ -62,18 +78,17 @@ tests_that() { sed -n "s/^\[  $1\] \([0-9]*\) test.*/\1/p" "$2" | awk '{s += $1}
 
 # count_program PART DIRECTORY PROGRAM RESULT: its tests. A program that broke off is one failed test.
 count_program() {
-    local log=$2/$3.log n
-    if is_too_late_in "$log"; then
-        omit deadline "$1" "$3"
-        return
-    fi
-    passed=$((passed + $(tests_that 'PASSED  ' "$log")))
-    skipped=$((skipped + $(tests_that 'SKIPPED ' "$log")))
+    local log=$2/$3.log n n_passed
+    n_passed=$(tests_that 'PASSED  ' "$log")
+    passed=$((passed + n_passed))
     durations+="$(duration_in "$log") $1 $3"$'\n'
     n=$(tests_that 'FAILED  ' "$log")
     case $4 in
-    PASS) ;;
-    SKIP) omit machine "$1" "$3" ;;
+    PASS)
+        count_skips "$1" "$3" "$log"
+        [[ $1 != features || $n_passed -gt 0 ]] || fail_because "$3" 'No case ran. Check its name in the list feature_cases.'
+        ;;
+    SKIP) count_skips "$1" "$3" "$log" 1 ;;
     *)
         failed=$((failed + (n > 0 ? n : 1)))
         remember "${log#"$top"/}" "$log"
@@ -89,8 +104,7 @@ count_recorded() {
         passed=$((passed + 1))
         say "$1: passed in an earlier run"
     else
-        failed=$((failed + 1))
-        reasons+="$1"$'\n'"It failed in an earlier run on this commit."$'\n'
+        fail_because "$1" 'It failed in an earlier run on this source.'
     fi
 }
 
@@ -124,8 +138,7 @@ finish() {
     {
         [ -z "$durations" ] || list_durations
         list_omitted release 'Left for "tools/dev test --full":'
-        list_omitted machine 'NOT RUN, because something is missing (see their logs):'
-        list_omitted deadline 'NOT RUN, because the deadline had passed:'
+        list_omitted machine 'Programs with tests that were NOT RUN (their logs say why):'
         if [ "$failed" -gt 0 ]; then
             printf '\nFailures:\n%s' "$reasons"
             report_clock_jump

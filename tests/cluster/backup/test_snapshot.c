@@ -555,6 +555,5 @@ int main(void)
     };
 
     process_limit_test(PROCESS_LIMIT_S);
-    cmocka_set_test_filter(getenv("HOLDFAST_SNAPSHOT_ONLY"));
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

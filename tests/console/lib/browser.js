@@ -14,7 +14,7 @@ export function launchBrowser(...flags) {
   const executablePath = ['chromium', 'google-chrome', 'chromium-browser']
     .flatMap((name) => process.env.PATH.split(':').map((folder) => join(folder, name)))
     .find(existsSync)
-  assert.ok(executablePath, 'Chromium is missing: "tools/dev setup --tests" installs it')
+  assert.ok(executablePath, 'Chromium is missing: "tools/dev setup --full=default" installs it')
   return chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic', ...flags] })
 }
 

@@ -63,7 +63,7 @@ measure_pair() {
 
 run_consoles() {
     local row=0 round idle_without idle_with
-    [ -d "$top/node_modules/playwright-core" ] || die 'Playwright is missing: run "tools/dev setup --tests"'
+    [ -d "$top/node_modules/playwright-core" ] || die 'Playwright is missing: run "tools/dev setup --full=default"'
     "$top/tools/build-client"
     archive=none
     make_authority

@@ -5,12 +5,12 @@
 # Of the whole machine, because the tests start processes for which no parent waits.
 busy_seconds() { awk -v hz="$(getconf CLK_TCK)" '$1 == "cpu" { print int(($2 + $3 + $4 + $7 + $8) / hz) }' /proc/stat; }
 
-# time_default_tests COMMIT FILE: add a line with the CPU seconds, the elapsed seconds and the number of tests.
-time_default_tests() {
+# time_tests COMMIT FILE: add a line with the CPU seconds, the elapsed seconds and the number of tests.
+time_tests() {
     local place=$work/tests busy began result
     git clone -q --no-checkout "$top" "$place/clone"
     git -C "$place/clone" checkout -q --detach "$1"
-    say "running the default tests of $1"
+    say "running \"tools/dev test\" of $1"
     busy=$(busy_seconds) began=$SECONDS
     result=$(XDG_CACHE_HOME=$place/cache CCACHE_DIR=$place/cache/ccache npm_config_cache=$place/cache/npm \
         "$place/clone/tools/dev" test 2>"$place/output") || die "the tests of $1 failed: $(tail -n 30 "$place/output")"
@@ -26,8 +26,8 @@ run_tests() {
     "$top/tools/system-packages" install default
     describe_hardware
     for ((round = 0; round < rounds; round++)); do
-        time_default_tests "$theirs" "$work/theirs"
-        time_default_tests "$ours" "$work/ours"
+        time_tests "$theirs" "$work/theirs"
+        time_tests "$ours" "$work/ours"
     done
     printf '\n| tools/dev test in a fresh clone, %s rounds | %.8s | %.8s | ratio |\n' "$rounds" "$ours" "$theirs"
     echo '| --- | --- | --- | --- |'
