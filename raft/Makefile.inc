@@ -121,8 +121,10 @@ libraftroom_a_SOURCES = \
 	raft/recovery/state_sender_archive.c raft/recovery/state_sender_private.h \
 	raft/recovery/state_transfer.c raft/recovery/state_transfer.h \
 	raft/recovery/step_receiver.c raft/recovery/step_receiver.h \
+	raft/repair/condition.c raft/repair/condition.h \
 	raft/repair/doubt.c raft/repair/doubt.h \
 	raft/repair/fork.c raft/repair/fork.h \
+	raft/repair/known_peers.c raft/repair/known_peers.h \
 	raft/repair/old_data.c raft/repair/old_data.h \
 	raft/repair/plan.c raft/repair/plan.h \
 	raft/repair/postponed.c raft/repair/postponed.h \

@@ -273,12 +273,12 @@ void agreement_frame(struct agreement *agreement, uint64_t peer_id, const struct
     if (frame->type == FRAME_STATUS || frame->type == FRAME_STATUS_STEPS) {
         roster_hear(&agreement->roster, peer_id, &frame->status, now_ms);
         if (agreement->options.feature_level >= FEATURE_LEVEL_DAMAGE) {
-            doubt_hear_status(&agreement->doubt, peer_id, &frame->status, now_ms);
+            condition_hear_status(&agreement->condition, peer_id, &frame->status, now_ms);
         }
     }
     /* A candidate may be unknown to this node. */
     if (frame->type == FRAME_CONDITION || frame->type == FRAME_CONDITION_HISTORY) {
-        doubt_hear(&agreement->doubt, peer_id, frame, now_ms);
+        condition_hear(&agreement->condition, peer_id, frame, now_ms);
         return;
     }
     if (agreement_on_departure(agreement, peer_id, frame)) {
@@ -365,7 +365,7 @@ void agreement_peer_down(struct agreement *agreement, uint64_t peer_id, uint64_t
 {
     agreement->now_ms = now_ms;
     roster_link_down(&agreement->roster, peer_id, now_ms);
-    doubt_peer_down(&agreement->doubt, peer_id);
+    condition_peer_down(&agreement->condition, peer_id);
     drafts_peer_lost(&agreement->drafts, peer_id);
 }
 
@@ -549,7 +549,7 @@ struct agreement *agreement_open(const struct agreement_options *options, struct
     agreement_open_drafts(agreement);
     agreement_open_leases(agreement);
     open_state_check(agreement);
-    agreement_open_doubt(agreement);
+    agreement_open_condition(agreement);
     open_handover(agreement);
     agreement_open_time(agreement);
     agreement_open_members(agreement);

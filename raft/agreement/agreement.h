@@ -31,7 +31,7 @@
 #include "raft/members/membership.h"
 #include "raft/model/requests.h"
 #include "raft/model/status.h"
-#include "raft/repair/doubt.h"
+#include "raft/repair/condition.h"
 #include "storage/machine/applier.h"
 
 struct agreement;
@@ -85,7 +85,7 @@ struct agreement_options {
     uint64_t feature_delay_ms; /* All members know a feature level for so long before it is used. */
     bool is_new_cluster;       /* This node has just formed it: that delay is over. */
     bool begins_closed;           /* In a new cluster, requests without a token may do nothing. */
-    const struct doubt_start *doubt; /* Read by agreement_open(); NULL: nothing is known. */
+    const struct condition_start *condition; /* Read by agreement_open(); NULL: unknown. */
     void *data;
     uint64_t (*read_wall_ms)(void *data); /* This machine's clock. */
     void (*store_doubt)(void *data, const char *reason); /* As doubt_options.on_change. */
@@ -121,7 +121,7 @@ struct agreement *agreement_open(const struct agreement_options *options, struct
                                  uint64_t now_ms);
 
 /* Borrowed; for what the node stores and knows of its disk. */
-struct doubt *agreement_doubt(struct agreement *agreement);
+struct condition_exchange *agreement_condition(struct agreement *agreement);
 /* A snapshot for another member has found that the state is damaged (raft/repair/postponed.h). The
  * node ends with NODE_EXIT_DAMAGED_STATE when that is safe. */
 void agreement_postpone_damage(struct agreement *agreement, const char *cause);

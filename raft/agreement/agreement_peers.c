@@ -210,7 +210,7 @@ void agreement_tell_status(struct agreement *agreement)
     if (agreement->now_ms - agreement->status_ms >= STATUS_PERIOD_MS) {
         agreement->status_ms = agreement->now_ms;
         send_status(agreement);
-        doubt_tell(&agreement->doubt, agreement->now_ms);
+        condition_tell(&agreement->condition, agreement->now_ms);
         if (agreement->duties.is_known) {
             send_duties(agreement);
         }

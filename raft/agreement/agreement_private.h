@@ -52,7 +52,7 @@ struct agreement {
     struct renewals renewals;
     struct handover handover;
     struct state_check state_check;
-    struct doubt doubt;
+    struct condition_exchange condition;
     struct succession succession;
     struct cluster_time time;
     struct time_steps steps;
@@ -108,7 +108,6 @@ struct agreement {
     bool storage_full;
 
     /* Postponed damage. */
-    struct error postponed; /* STATUS_OK: there is none. */
     struct member_change turn;
     bool is_asking_for_turn;
 
@@ -227,7 +226,7 @@ void agreement_flush_drafts(struct agreement *agreement);
 
 /* --- agreement_repair.c --- */
 
-void agreement_open_doubt(struct agreement *agreement);
+void agreement_open_condition(struct agreement *agreement);
 bool agreement_allows_ballot(void *data, const struct seam_ballot *ballot); /* For the seam. */
 /* At each tick. */
 void agreement_watch_damage(struct agreement *agreement);

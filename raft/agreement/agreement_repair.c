@@ -16,46 +16,46 @@ static void on_doubt(void *data, const char *reason)
     agreement->options.store_doubt(agreement->options.data, reason);
 }
 
-void agreement_open_doubt(struct agreement *agreement)
+void agreement_open_condition(struct agreement *agreement)
 {
-    const struct doubt_options options = {
+    const struct condition_options options = {
         .seam = agreement->seam,
         .view = &agreement->view,
         .roster = &agreement->roster,
         .feature_level = agreement->options.feature_level,
         .data = agreement,
         .send = agreement_send,
-        .on_change = on_doubt,
+        .on_doubt = on_doubt,
     };
 
-    doubt_init(&agreement->doubt, &options, agreement->options.doubt);
-    agreement->options.doubt = NULL; /* It was borrowed. */
+    condition_init(&agreement->condition, &options, agreement->options.condition);
+    agreement->options.condition = NULL; /* It was borrowed. */
 }
 
-struct doubt *agreement_doubt(struct agreement *agreement)
+struct condition_exchange *agreement_condition(struct agreement *agreement)
 {
-    return &agreement->doubt;
+    return &agreement->condition;
 }
 
 bool agreement_allows_ballot(void *data, const struct seam_ballot *ballot)
 {
     struct agreement *agreement = data;
 
-    return doubt_allows(&agreement->doubt, ballot);
+    return condition_allows_ballot(&agreement->condition, ballot);
 }
 
 bool agreement_allows_peer(void *data, uint64_t peer, bool contradicts)
 {
     struct agreement *agreement = data;
 
-    return doubt_allows_peer(&agreement->doubt, peer, contradicts, agreement->now_ms);
+    return condition_allows_peer(&agreement->condition, peer, contradicts, agreement->now_ms);
 }
 
 static void watch_forks(struct agreement *agreement)
 {
     struct error error;
 
-    if (doubt_judge_forks(&agreement->doubt, agreement->now_ms) == FORK_STOPS) {
+    if (condition_judge_forks(&agreement->condition, agreement->now_ms) == FORK_STOPS) {
         (void)error_set(&error, STATUS_CORRUPT, /* Reported below. */
                         "a majority of the voters has committed other entries than this node");
         agreement_exit(agreement, NODE_EXIT_DIVERGED, &error);
@@ -66,11 +66,10 @@ static void watch_forks(struct agreement *agreement)
 
 void agreement_postpone_damage(struct agreement *agreement, const char *cause)
 {
-    if (agreement->postponed.status != STATUS_OK) {
+    if (condition_postponed(&agreement->condition) != NULL) {
         return;
     }
-    (void)error_set(&agreement->postponed, STATUS_CORRUPT, "%s", cause); /* Kept for later. */
-    doubt_set_postponed(&agreement->doubt, cause);
+    condition_set_postponed(&agreement->condition, cause);
     log_error("repair",
               "a snapshot for another member found damage; this node keeps voting until the "
               "cluster can do without it: %s",
@@ -82,7 +81,8 @@ void agreement_on_turn(struct agreement *agreement)
     agreement->is_asking_for_turn = false;
     if (agreement->turn.base.status == STATUS_OK &&
         postponed_next(&agreement->roster, agreement->now_ms) != POSTPONED_WAIT) {
-        agreement_exit(agreement, NODE_EXIT_DAMAGED_STATE, &agreement->postponed);
+        agreement_exit(agreement, NODE_EXIT_DAMAGED_STATE,
+                       condition_postponed(&agreement->condition));
     }
 }
 
@@ -108,7 +108,7 @@ static void watch_postponed(struct agreement *agreement)
 {
     enum postponed_step step;
 
-    if (agreement->postponed.status == STATUS_OK || agreement->is_closing) {
+    if (condition_postponed(&agreement->condition) == NULL || agreement->is_closing) {
         return;
     }
     if (postponed_has_successor(&agreement->roster, agreement->now_ms)) {
@@ -116,7 +116,8 @@ static void watch_postponed(struct agreement *agreement)
     }
     step = postponed_next(&agreement->roster, agreement->now_ms);
     if (step == POSTPONED_STOP) {
-        agreement_exit(agreement, NODE_EXIT_DAMAGED_STATE, &agreement->postponed);
+        agreement_exit(agreement, NODE_EXIT_DAMAGED_STATE,
+                       condition_postponed(&agreement->condition));
     } else if (step == POSTPONED_ASK) {
         ask_for_turn(agreement);
     }
@@ -124,8 +125,8 @@ static void watch_postponed(struct agreement *agreement)
 
 void agreement_watch_damage(struct agreement *agreement)
 {
-    doubt_set_level(&agreement->doubt, agreement_feature_level(agreement));
-    doubt_tick(&agreement->doubt, agreement->now_ms);
+    condition_set_level(&agreement->condition, agreement_feature_level(agreement));
+    doubt_tick(&agreement->condition.doubt, agreement->now_ms);
     watch_forks(agreement);
     watch_postponed(agreement);
 }

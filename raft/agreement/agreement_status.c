@@ -117,7 +117,7 @@ static uint32_t causes_of(const struct agreement *agreement)
     causes |= view->needs_state ? NODE_CAUSE_NEEDS_STATE : 0;
     causes |= view->oldest_append_ms >= AGREEMENT_SLOW_DISK_MS ? NODE_CAUSE_SLOW_DISK : 0;
     causes |= agreement->is_closing ? NODE_CAUSE_CLOSING : 0;
-    if (agreement->postponed.status != STATUS_OK && view->state != SEAM_LEADER) {
+    if (condition_postponed(&agreement->condition) != NULL && view->state != SEAM_LEADER) {
         causes |= NODE_CAUSE_DAMAGED;
     }
     causes |= lacks_vote(agreement) ? NODE_CAUSE_JOINING : 0;
@@ -147,7 +147,7 @@ static void describe_wanted(const struct agreement *agreement, struct node_membe
     const struct membership_table *table = &agreement->table;
     const struct membership_row *row = membership_find(table, member->id);
 
-    doubt_describe(&agreement->doubt, member->id, &member->trouble);
+    condition_describe(&agreement->condition, member->id, &member->trouble);
     member->is_leaving = membership_find_removed(table, member->id) != NULL;
     member->is_temporary = membership_is_temporary(table, member->id);
     if (row != NULL) {
@@ -240,7 +240,7 @@ void agreement_status(struct agreement *agreement, uint64_t now_ms, struct node_
     status->applied_index = agreement->executed_index;
     status->causes = causes_of(agreement);
     state_check_describe(&agreement->state_check, status);
-    doubt_describe(&agreement->doubt, status->id, &status->trouble);
+    condition_describe(&agreement->condition, status->id, &status->trouble);
     status->storage_full = agreement->storage_full;
     status->free_disk_floor_bytes = agreement->options.free_disk_floor_bytes;
     status->replace_dead_ms = agreement->options.replace_dead_ms;

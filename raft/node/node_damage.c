@@ -6,7 +6,6 @@
 
 #include "base/core/check.h"
 #include "base/core/memory.h"
-#include "base/core/wire.h"
 #include "base/os/clock.h"
 #include "base/os/files.h"
 #include "raft/log/note_file.h"
@@ -62,9 +61,6 @@ enum node_exit node_mark_exit(struct node *node, enum node_exit why, const struc
 
 /* --- Sightings --- */
 
-/* The file has pairs of an id and an index. From feature level 6 on, the id 0 follows them, with
- * the index and the term of this node's own kept entry. */
-
 static char *sightings_path(const struct node *node)
 {
     return files_join(identity_raft_directory(node->directory), "/seen");
@@ -77,22 +73,11 @@ static void load_sightings(const struct node *node, struct sightings *sightings)
     struct buffer record = BUFFER_EMPTY;
     struct error error;
     const enum status status = note_file_read(path, &record, &error);
-    struct wire_reader reader = wire_reader_of(buffer_slice(&record));
 
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         log_warn("raft", "could not read how far the other members were: %s", error.text);
     }
-    while (reader.rest.size >= 2 * sizeof(uint64_t)) {
-        const uint64_t id = wire_get_u64(&reader);
-        const uint64_t index = wire_get_u64(&reader);
-
-        if (id == 0) {
-            sightings->kept = (struct seam_entry){.index = index, .term = wire_get_u64(&reader)};
-        } else if (sightings->n < LIMIT_KNOWN_MEMBERS) {
-            sightings->list[sightings->n].id = id;
-            sightings->list[sightings->n++].index = index;
-        }
-    }
+    condition_decode_sightings(buffer_slice(&record), sightings);
     buffer_close(&record);
     free(path);
 }
@@ -103,15 +88,7 @@ static enum status save_sightings(struct node *node, struct error *error)
     enum status status = STATUS_OK;
 
     CHECK(pthread_mutex_lock(&node->status_mutex) == 0);
-    for (unsigned i = 0; i < node->sightings.n; i++) {
-        wire_put_u64(&record, node->sightings.list[i].id);
-        wire_put_u64(&record, node->sightings.list[i].index);
-    }
-    if (node->sightings.kept.term != 0) {
-        wire_put_u64(&record, 0);
-        wire_put_u64(&record, node->sightings.kept.index);
-        wire_put_u64(&record, node->sightings.kept.term);
-    }
+    condition_encode_sightings(&node->sightings, &record);
     CHECK(pthread_mutex_unlock(&node->status_mutex) == 0);
     if (record.size > 0 &&
         !slice_equals(buffer_slice(&record), buffer_slice(&node->saved_sightings))) {
@@ -137,7 +114,7 @@ enum status node_load_notes(struct node *node, struct error *error)
 }
 
 /* Opening the log may have begun a doubt. */
-void node_load_doubt(const struct node *node, struct doubt_start *start)
+void node_load_condition(const struct node *node, struct condition_start *start)
 {
     start->level = identity_cluster_knows_damage(&node->remembered) ? node->remembered.level : 0;
     if (!identity_read_mark(node->data_directory, IDENTITY_DOUBT, start->reason)) {
@@ -267,21 +244,21 @@ enum status node_open_repair(struct node *node, struct error *error)
 
 void node_watch_damage(struct node *node)
 {
-    struct doubt *doubt = agreement_doubt(node->agreement);
+    struct condition_exchange *condition = agreement_condition(node->agreement);
 
     if (node->next.feature_level >= FEATURE_LEVEL_DAMAGE) {
         disk_record_reach(node->disk);
     }
     if (node->next.trouble.is_in_doubt && was_doubt_deleted(node)) {
-        doubt_give_up(doubt);
+        doubt_give_up(&condition->doubt);
     }
     if (atomic_load(&node->has_postponed)) {
         agreement_postpone_damage(node->agreement, node->postponed.text);
     }
     report_repair(node);
-    doubt_set_damage(doubt, node_damage(node));
+    condition_set_damage(condition, node_damage(node));
     CHECK(pthread_mutex_lock(&node->status_mutex) == 0);
-    doubt_sightings(doubt, &node->sightings);
+    condition_sightings(condition, &node->sightings);
     CHECK(pthread_mutex_unlock(&node->status_mutex) == 0);
 }
 

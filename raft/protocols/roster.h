@@ -41,7 +41,7 @@ struct roster_peer {
     struct journal_need journal_need;
     uint64_t needed_state_ms; /* When it last said that it needs state; 0: never. */
     bool state_differs;       /* The log says so. */
-    bool is_in_doubt;         /* These three as in struct member_trouble (doubt.h). */
+    bool is_in_doubt;         /* These three as in struct member_trouble (condition.h). */
     bool has_postponed;
     bool has_diverged;
     bool has_departed; /* A temporary member that has said that it stops. */

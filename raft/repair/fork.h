@@ -1,6 +1,6 @@
 /* Finds members that have committed another history than this node, and decides whether this node
- * is in the minority. README.md has the rules. doubt.h exchanges the frames, and keeps one struct
- * fork for each peer. Pure, except for the log. */
+ * is in the minority. README.md has the rules. condition.h exchanges the frames, and keeps one
+ * struct fork for each peer. Pure, except for the log. */
 #ifndef HOLDFAST_RAFT_FORK_H
 #define HOLDFAST_RAFT_FORK_H
 

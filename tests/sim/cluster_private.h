@@ -112,7 +112,7 @@ struct node {
     unsigned feature_level; /* That its program knows. */
     struct sim_owner owner;
     struct sim_disk disk;
-    struct doubt_start notes; /* The files "doubt" and "seen". */
+    struct condition_start notes; /* The files "doubt" and "seen". */
     struct directory directory;
     bool has_postponed;
     bool holds_snapshots;

@@ -20,7 +20,7 @@
 struct old_copy {
     struct sim_disk disk;
     struct executor_state state;
-    struct doubt_start notes;
+    struct condition_start notes;
     struct directory directory;
 };
 
@@ -48,7 +48,7 @@ void damage_load_notes(struct node *node)
 void damage_save_notes(struct node *node)
 {
     if (sim_now_ms(node->cluster->sim) % SAVE_MS < TICK_MS) {
-        doubt_sightings(agreement_doubt(node->agreement), &node->notes.sightings);
+        condition_sightings(agreement_condition(node->agreement), &node->notes.sightings);
     }
 }
 
@@ -64,7 +64,7 @@ static void drop_copy(struct node *node)
 void damage_forget(struct node *node)
 {
     drop_copy(node);
-    node->notes = (struct doubt_start){.level = 0};
+    node->notes = (struct condition_start){.level = 0};
     node->directory = (struct directory){.stage = SET_ASIDE_NONE};
 }
 
@@ -104,7 +104,7 @@ bool damage_has_missed_change(const struct cluster *cluster)
 
 void damage_accept_loss(struct cluster *cluster, unsigned node)
 {
-    doubt_give_up(agreement_doubt(cluster->nodes[node].agreement));
+    doubt_give_up(&agreement_condition(cluster->nodes[node].agreement)->doubt);
 }
 
 /* --- The end of a segment --- */

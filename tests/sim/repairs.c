@@ -214,7 +214,8 @@ static void check_no_conflict(struct node *node)
         struct member_trouble trouble = {.has_diverged = false};
 
         if (cluster->nodes[i].id != 0) {
-            doubt_describe(agreement_doubt(node->agreement), cluster->nodes[i].id, &trouble);
+            condition_describe(agreement_condition(node->agreement), cluster->nodes[i].id,
+                               &trouble);
         }
         SIM_EXPECT(cluster->sim, !trouble.has_diverged, "node %u sees another history in node %u",
                    node->number, i);

@@ -1,0 +1,60 @@
+#include "raft/repair/known_peers.h"
+
+#include "base/core/mutation.h"
+
+/* LIMIT_KNOWN_MEMBERS: there is none. */
+static unsigned place_of(const struct known_peers *peers, uint64_t id)
+{
+    unsigned place = 0;
+
+    while (place < LIMIT_KNOWN_MEMBERS && peers->list[place].id != id) {
+        place++;
+    }
+    return place;
+}
+
+const struct known_peer *known_peers_find(const struct known_peers *peers, uint64_t id)
+{
+    const unsigned place = place_of(peers, id);
+
+    return place < LIMIT_KNOWN_MEMBERS ? &peers->list[place] : NULL;
+}
+
+/* When all places are used, a node that is no member gives up its own, if possible one that is not
+ * connected. There are more places than members. */
+struct known_peer *known_peers_get(struct known_peers *peers, struct roster *roster, uint64_t id)
+{
+    unsigned place = place_of(peers, id);
+
+    if (place < LIMIT_KNOWN_MEMBERS) {
+        return &peers->list[place];
+    }
+    place = place_of(peers, 0);
+    for (unsigned i = 0; i < LIMIT_KNOWN_MEMBERS && place_of(peers, 0) == LIMIT_KNOWN_MEMBERS;
+         i++) {
+        if (roster_find(roster, peers->list[i].id) == NULL &&
+            (place == LIMIT_KNOWN_MEMBERS || peers->list[i].level == 0)) {
+            place = i;
+        }
+    }
+    peers->list[place] = (struct known_peer){.id = id};
+    return &peers->list[place];
+}
+
+void known_peers_disconnect(struct known_peers *peers, uint64_t id)
+{
+    const unsigned place = place_of(peers, id);
+
+    if (place < LIMIT_KNOWN_MEMBERS) {
+        peers->list[place].level = 0;
+        peers->list[place].was_told = false;
+    }
+}
+
+bool known_peer_is_under_repair(const struct known_peer *peer)
+{
+    if (MUTATION(rule24_repairing_voter_counted)) {
+        return false;
+    }
+    return peer->last.is_repairing;
+}
