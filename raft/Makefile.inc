@@ -59,6 +59,8 @@ libraftroom_a_SOURCES = \
 	raft/model/frame.c raft/model/frame.h \
 	raft/model/identity.c raft/model/identity.h \
 	raft/model/identity_json.c raft/model/identity_json.h \
+	raft/model/identity_marks.c \
+	raft/model/identity_private.h \
 	raft/model/initial_cluster.c raft/model/initial_cluster.h \
 	raft/model/member_name.c raft/model/member_name.h \
 	raft/model/requests.h \
