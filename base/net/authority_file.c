@@ -223,7 +223,7 @@ char *authority_file_locate(const char *directory)
 /* As root makes it for the user of the daemon. */
 static void give_to_owner(int fd, const char *path)
 {
-    char *end = strrchr(path, '/');
+    const char *end = strrchr(path, '/');
     char *directory = end == NULL ? memory_copy_string(".") : memory_copy_string(path);
     struct stat facts;
 
