@@ -90,6 +90,9 @@ PKG_CHECK_MODULES([CRYPTO], [libssl >= 3.0 libcrypto >= 3.0])
 PKG_CHECK_MODULES([CURL], [libcurl >= 7.88])
 PKG_CHECK_MODULES([PQ], [libpq >= 15])
 PKG_CHECK_MODULES([CMOCKA], [cmocka >= 1.1.5], [have_cmocka=yes], [have_cmocka=no])
+# cmocka 2 deprecates assert_in_range, and cmocka 1.1 lacks its successors. Version 2.0.1 misspells the switch.
+PKG_CHECK_EXISTS([cmocka >= 2],
+    [CMOCKA_CFLAGS="$CMOCKA_CFLAGS -DCMOCKA_DISABLE_DEPRECATION_WARNINGS -DCMOCKA_DISABLE_DEPRECTATION_WARNINGS"])
 # For the tests that cut the power; without it they say that they did not run.
 PKG_CHECK_MODULES([FUSE], [fuse3 >= 3.10], [have_fuse=yes], [have_fuse=no])
 AM_CONDITIONAL([HAVE_FUSE], [test "x$have_fuse" = xyes])
