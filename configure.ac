@@ -81,7 +81,10 @@ AS_IF([test -z "$given_raft_libs"], [
         [AC_MSG_RESULT([no, so libraft.so is needed at run time])])
     LIBS=$saved_libs
 ])
-PKG_CHECK_MODULES([LMDB], [lmdb >= 0.9.24])
+PKG_CHECK_MODULES([LMDB], [lmdb >= 0.9.24 lmdb < 1.0], [],
+    [AC_MSG_ERROR([LMDB 0.9.24 or later, below 1.0, is needed, and was not found: $LMDB_PKG_ERRORS
+On Debian 12 and 13, "tools/dev setup" installs it. For other systems, see docs/platforms.md.
+(Holdfast's handling of damaged files and full disks is tested only with LMDB 0.9.)])])
 PKG_CHECK_MODULES([JANSSON], [jansson >= 2.14])
 PKG_CHECK_MODULES([EXPAT], [expat >= 2.4])
 PKG_CHECK_MODULES([XXHASH], [libxxhash >= 0.8.0])
