@@ -171,6 +171,9 @@ struct cli_command {
     enum cli_exit (*run)(struct cli *cli); /* See cli_run.h. */
 };
 
+/* In a catalog: an array without commands, which is the heading of those after it in the help. */
+#define CLI_HEADING(title) ((const struct cli_command[]){{.summary = (title)}})
+
 /* The command number @n of @catalog, from 0; NULL after the last one. */
 const struct cli_command *cli_command_at(const struct cli_command *const *catalog, size_t n);
 

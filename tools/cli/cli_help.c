@@ -97,20 +97,36 @@ static void append_exit_status(struct buffer *out)
                      "failed precondition, 5 unavailable or outcome unknown.\n");
 }
 
-/* @group: NULL: all. */
+static void append_command(struct buffer *out, const struct cli_command *command)
+{
+    const char *group = command->group == NULL ? "" : command->group;
+    char text[64];
+
+    (void)snprintf(text, sizeof text, "%s%s%s %s", group, group[0] == '\0' ? "" : " ",
+                   command->name, command->operands);
+    append_row(out, text, command->summary);
+}
+
+static void append_catalog(struct buffer *out, const struct cli_command *const *catalog)
+{
+    for (; *catalog != NULL; catalog++) {
+        if ((*catalog)->name == NULL) {
+            buffer_append_format(out, "\n%s:\n", (*catalog)->summary);
+        }
+        for (const struct cli_command *command = *catalog; command->name != NULL; command++) {
+            append_command(out, command);
+        }
+    }
+}
+
 static void append_commands(struct buffer *out, const struct cli_command *const *catalog,
                             const char *group)
 {
     const struct cli_command *command;
 
     for (size_t i = 0; (command = cli_command_at(catalog, i)) != NULL; i++) {
-        const char *own = command->group == NULL ? "" : command->group;
-        char text[64];
-
-        if (group == NULL || strcmp(own, group) == 0) {
-            (void)snprintf(text, sizeof text, "%s%s%s %s", own, own[0] == '\0' ? "" : " ",
-                           command->name, command->operands);
-            append_row(out, text, command->summary);
+        if (command->group != NULL && strcmp(command->group, group) == 0) {
+            append_command(out, command);
         }
     }
 }
@@ -119,9 +135,8 @@ void cli_append_help(struct buffer *out, const struct cli_command *const *catalo
 {
     buffer_append_string(out, "holdfast is the command-line client for a Holdfast cluster.\n"
                               "\n"
-                              "usage: holdfast COMMAND [OPERAND...] [FLAG...]\n"
-                              "\n");
-    append_commands(out, catalog, NULL);
+                              "usage: holdfast COMMAND [OPERAND...] [FLAG...]\n");
+    append_catalog(out, catalog);
     buffer_append_string(
         out, "\nGlobal flags (run holdfast COMMAND --help for the flags of a command):\n");
     append_common_flags(out);
@@ -147,7 +162,7 @@ bool cli_append_group_help(struct buffer *out, const struct cli_command *const *
     buffer_append_format(out, "usage: holdfast %s COMMAND [OPERAND...] [FLAG...]\n\n", group);
     start = out->size;
     append_commands(out, catalog, group);
-    if (group[0] == '\0' || out->size == start) {
+    if (out->size == start) {
         buffer_clear(out);
         return false;
     }

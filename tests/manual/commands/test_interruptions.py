@@ -240,7 +240,7 @@ IS_DONE += "|nothing was changed: the task"
 
 def test_every_command_is_classified():
     usage = subprocess.check_output([DAEMON.with_name("holdfast"), "--help"], text=True)
-    rows = usage.split("\n\n")[2].splitlines()
+    rows = re.findall(r"^ .*", usage.split("\nGlobal flags")[0], re.MULTILINE)
     names = {re.match(r"  (completion|[a-z-]+( [a-z-]+)?)", row)[1] for row in rows}
     lines = OFFLINE + LOCAL + ENDLESS + SINGLE + [case.command for case in CASES]
 
