@@ -144,6 +144,36 @@ static const char *common_version(const json_t *cluster)
     return common;
 }
 
+/* ":PORT" of its peer address; NULL: the host is not that of its API address. */
+static const char *peer_port(const json_t *member)
+{
+    const char *peer = text_of(member, "peer_address");
+    const char *port = strrchr(peer, ':');
+
+    if (port == NULL ||
+        strncmp(peer, text_of(member, "api_address"), (size_t)(port - peer) + 1) != 0) {
+        return NULL;
+    }
+    return port;
+}
+
+/* The column CLOCK needs the room of hosts that would only be repeated. */
+static bool omits_peer_hosts(const json_t *cluster)
+{
+    bool has_clock = false;
+    size_t i;
+    json_t *member;
+
+    json_array_foreach(json_object_get(cluster, "members"), i, member)
+    {
+        if (peer_port(member) == NULL) {
+            return false;
+        }
+        has_clock = has_clock || json_is_integer(json_object_get(member, "clock_offset_ms"));
+    }
+    return has_clock && !are_all_in_sync(cluster);
+}
+
 static void add_member(struct table *table, const json_t *cluster, const json_t *member)
 {
     cli_add_cell(table, member, "name");
@@ -157,7 +187,11 @@ static void add_member(struct table *table, const json_t *cluster, const json_t 
     add_round_trip(table, member);
     add_contact(table, member);
     cli_add_cell(table, member, "api_address");
-    cli_add_cell(table, member, "peer_address");
+    if (omits_peer_hosts(cluster)) {
+        table_add_string(table, peer_port(member));
+    } else {
+        cli_add_cell(table, member, "peer_address");
+    }
     cli_add_cell(table, member, "zone");
     table_add_string(table, common_version(cluster) == NULL ? text_of(member, "version") : "");
     add_clock(table, cluster, member);
@@ -492,9 +526,9 @@ static void print_possible_loss(struct cli *cli, const json_t *cluster)
 
 static void print_cluster(struct cli *cli, const json_t *cluster)
 {
-    static const char *const names[] = {"NAME", "ROLE",      "STATE",       "LAG",
-                                        "RTT",  "LAST SEEN", "API ADDRESS", "PEER ADDRESS",
-                                        "ZONE", "VERSION",   "CLOCK",       NULL};
+    const char *peer = omits_peer_hosts(cluster) ? "PEER" : "PEER ADDRESS";
+    const char *const names[] = {"NAME",        "ROLE", "STATE", "LAG",     "RTT",   "LAST SEEN",
+                                 "API ADDRESS", peer,   "ZONE",  "VERSION", "CLOCK", NULL};
     const json_t *members = json_object_get(cluster, "members");
     struct table table;
     size_t start;
@@ -613,7 +647,8 @@ const struct cli_command cli_status_commands[] = {
             "Queries one node, and works without a leader. Warnings are printed below the "
             "table. LAG is the number of log entries that a member lacks, with the age of the "
             "oldest, and RTT is its round-trip time from the queried node. Unless all clocks are "
-            "in sync, CLOCK is how far its clock is ahead of the majority. If there is no "
+            "in sync, CLOCK is how far its clock is ahead of the majority, and PEER is the peer "
+            "port on the host of the API address. If there is no "
             "leader, the output shows what that node may be missing, and the exit status is 5. "
             "With --all, the command "
             "queries every endpoint and member for its own view, and the exit status is 5 if "

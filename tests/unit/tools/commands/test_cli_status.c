@@ -316,6 +316,32 @@ static void status_has_a_column_of_clocks_only_if_one_differs(void **state)
     assert_non_null(strstr(cli_output(f), "  -1 s\n"));
 }
 
+#define LATE_MEMBER(peer_address)                                                                  \
+    "{\"leader\":\"n1\",\"members\":[{\"name\":\"n1\",\"healthy\":false,\"lag\":0,"                \
+    "\"last_contact_ms\":40,\"clock_offset_ms\":-3600000,\"api_address\":\"127.0.0.10:7080\","     \
+    "\"peer_address\":\"" peer_address "\",\"round_trip_ms\":0}]}"
+
+static void status_omits_repeated_hosts_to_fit_the_clocks(void **state)
+{
+    static const struct stub_step script[] = {
+        {STUB_ANSWER, 200, JSON, LATE_MEMBER("127.0.0.10:7081")},
+        {STUB_ANSWER, 200, JSON, LATE_MEMBER("127.0.0.1:7081")},
+        STUB_LAST};
+    struct cli_fixture *f = *state;
+
+    f->cli.width = 80;
+    (void)cli_serve(f, script);
+    assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
+    assert_non_null(strstr(
+        cli_output(f),
+        "NAME  ROLE    STATE        LAG  RTT   LAST SEEN  API ADDRESS      PEER   CLOCK\n"
+        "n1    leader  NOT HEALTHY  0    0 ms  40 ms ago  127.0.0.10:7080  :7081  -3600 s\n"));
+
+    assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
+    assert_non_null(strstr(cli_output(f), "PEER ADDRESS"));
+    assert_non_null(strstr(cli_output(f), "127.0.0.1:7081"));
+}
+
 static void status_tells_how_far_a_state_transfer_is(void **state)
 {
     static const struct stub_step script[] = {
@@ -462,6 +488,7 @@ int main(void)
         TEST(status_tells_how_far_archive_and_mirror_are_behind),
         TEST(status_tells_that_the_cluster_s_time_is_not_that_of_the_clocks),
         TEST(status_has_a_column_of_clocks_only_if_one_differs),
+        TEST(status_omits_repeated_hosts_to_fit_the_clocks),
         TEST(status_tells_how_far_a_state_transfer_is),
         TEST(status_tells_who_holds_the_feature_level),
         TEST(status_tells_what_is_agreed_upon_and_not_so_yet),
