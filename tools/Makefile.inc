@@ -199,6 +199,7 @@ unit_scripts += \
 	tests/unit/tools/test_check_includes \
 	tests/unit/tools/test_check_links \
 	tests/unit/tools/test_check_test_lists \
+	tests/unit/tools/test_choose_ports \
 	tests/unit/tools/test_ci \
 	tests/unit/tools/test_dev \
 	tests/unit/tools/test_fetch_libraft \

@@ -23,6 +23,19 @@ claim_port() {
         select($output, undef, undef, undef);' "$1" </dev/null
 }
 
+# reserve PORT...: claim all of them or none, for as long as this script or one of its children runs.
+reserve() {
+    local wanted claimed claim claims=()
+    for wanted; do
+        exec {claim}< <(claim_port "$wanted")
+        claims+=("$claim")
+        read -r claimed <&"$claim" || exit 1 # Perl has failed, and would for any other port.
+        [ -z "$claimed" ] || continue
+        for claim in "${claims[@]}"; do exec {claim}<&-; done
+        return 1
+    done
+}
+
 # Set the variable $1 to a free port, which no other test gets while this script runs.
 take_port() {
     local claimed_port='' claim
