@@ -12,7 +12,7 @@ import { describe, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 
-import { Cluster, stopServer, takePort, until } from '../../clients/typescript/test/lib/cluster.js'
+import { Cluster, KEEP_IDLE, stopServer, takePort, until } from '../../clients/typescript/test/lib/cluster.js'
 
 const PAUSE_MS = 4000
 const LIFETIME_MS = 15_000
@@ -40,7 +40,7 @@ async function serve(t, answer, { max_age = 1, tls } = {}) {
   const listener = (_, response) => {
     response.writeHead(200, { 'cache-control': `max-age=${max_age}` }).end(JSON.stringify(answer()))
   }
-  const server = tls ? https.createServer(tls, listener) : http.createServer(listener)
+  const server = tls ? https.createServer({ ...KEEP_IDLE, ...tls }, listener) : http.createServer(KEEP_IDLE, listener)
   await once(server.listen(0, '127.0.0.1'), 'listening')
   t.after(() => stopServer(server))
   return `${tls ? 'https' : 'http'}://127.0.0.1:${server.address().port}/keys`

@@ -12,7 +12,7 @@ import { promisify } from 'node:util'
 
 import Provider from 'oidc-provider'
 
-import { Cluster, stopServer, until } from '../../clients/typescript/test/lib/cluster.js'
+import { Cluster, KEEP_IDLE, stopServer, until } from '../../clients/typescript/test/lib/cluster.js'
 
 const PAUSE_MS = 4000
 const QUIET_MS = 60_000
@@ -38,7 +38,7 @@ class Issuer {
 
   static async start(t, onKeys) {
     const issuer = Object.assign(new Issuer(), { onKeys })
-    const server = createServer((request, response) => {
+    const server = createServer(KEEP_IDLE, (request, response) => {
       if (request.url === '/jwks' && ++issuer.fetches && issuer.onKeys?.(response)) return
       issuer.serve(request, response)
     })

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 
 import { launchBrowser, openPage } from '../console/lib/browser.js'
-import { rounds, startCluster, until } from '../console/lib/cluster.js'
+import { KEEP_IDLE, rounds, startCluster, until } from '../console/lib/cluster.js'
 
 const NS = '/v1/namespaces/default'
 const ENDS_SOON_S = -40 // Nodes accept a token for a minute longer.
@@ -24,7 +24,7 @@ async function openSites(t, count) {
   t.after(() => browser.close())
   const html = `<!doctype html><title>Shop</title><script>${FOLLOW}</script>`
   const open = async () => {
-    const server = createServer((_, response) => response.setHeader('Content-Type', 'text/html').end(html))
+    const server = createServer(KEEP_IDLE, (_, response) => response.setHeader('Content-Type', 'text/html').end(html))
     await once(server.listen(0, '127.0.0.1').unref(), 'listening')
     return openPage(browser, `http://127.0.0.1:${server.address().port}`)
   }

@@ -6,7 +6,7 @@ import { after, afterEach, beforeEach, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 import { assertClean, launchBrowser, openPage } from '../lib/browser.js'
-import { startCluster, stopServer, until } from '../lib/cluster.js'
+import { KEEP_IDLE, startCluster, stopServer, until } from '../lib/cluster.js'
 import { apiRequests, buttonOf, shows, skipAhead } from '../lib/page.js'
 import { times } from '../lib/shop.js'
 import { createTasks } from '../lib/tasks.js'
@@ -77,7 +77,7 @@ test('an action on many tasks can be stopped between its steps', async () => {
 })
 
 test('a response that keeps arriving outlasts the limit of an attempt', async (t) => {
-  const link = createServer(async (_, response) => {
+  const link = createServer(KEEP_IDLE, async (_, response) => {
     response.writeHead(200, { 'content-type': 'application/json' })
     for (let i = 0; i < 90; i++) response.write(await sleep(100, ' '))
     response.end('{"items":[],"next_cursor":null}')

@@ -1,7 +1,14 @@
 // Three real nodes for the tests of the console, and requests to them.
 import { Cluster, PATIENCE_MS } from '../../../clients/typescript/test/lib/cluster.js'
 
-export { PATIENCE_MS, rounds, stopServer, takePort, until } from '../../../clients/typescript/test/lib/cluster.js'
+export {
+  KEEP_IDLE,
+  PATIENCE_MS,
+  rounds,
+  stopServer,
+  takePort,
+  until,
+} from '../../../clients/typescript/test/lib/cluster.js'
 
 /**
  * Starts an open cluster, or with `secure` a closed one with its own authority; `flags` go to each node.

@@ -6,7 +6,7 @@ import { createServer, request } from 'node:http'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 
-import { takePort, until } from './cluster.js'
+import { KEEP_IDLE, takePort, until } from './cluster.js'
 
 const accepts = (port) =>
   new Promise((resolve) => {
@@ -46,7 +46,7 @@ export async function startNginx(t, cluster) {
 
 /** Serves a node below `prefix`, and answers 404 elsewhere. Returns the URL of the prefix. */
 export async function serveBelow(prefix, node) {
-  const server = createServer((incoming, answer) => {
+  const server = createServer(KEEP_IDLE, (incoming, answer) => {
     const { method, url, headers } = incoming
     if (!url.startsWith(`${prefix}/`)) return answer.writeHead(404).end()
     const outgoing = request(node.url + url.slice(prefix.length), { method, headers }, (reply) => {

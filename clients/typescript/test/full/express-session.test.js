@@ -1,6 +1,7 @@
 // The store for express-session, in a real application.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import { createServer } from 'node:http'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
 
@@ -9,7 +10,7 @@ import session from 'express-session'
 import { InvalidArgument, NotFound } from 'holdfast-client'
 import { HoldfastStore } from 'holdfast-client/express-session'
 
-import { Cluster, rounds, stopServer, takePort, until } from '../lib/cluster.js'
+import { Cluster, KEEP_IDLE, rounds, stopServer, takePort, until } from '../lib/cluster.js'
 import { ODD_NAMES, emptyClient, erase, gate, recordInto } from '../lib/integrations.js'
 import { startPage } from '../lib/page.js'
 
@@ -49,7 +50,7 @@ async function start(t, { hf, options, ...settings } = {}) {
     if ('change' in req.query) req.session.changed = true
     res.send('done')
   })
-  const server = app.listen(0, '127.0.0.1')
+  const server = createServer(KEEP_IDLE, app).listen(0, '127.0.0.1')
   await once(server, 'listening')
   t.after(() => stopServer(server))
   const call = (method, ...values) => promisify(store[method]).apply(store, values)
