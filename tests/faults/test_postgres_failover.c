@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include <cmocka.h>
+#undef stop /* A macro of cmocka 2. */
 
 #include "storage/archive/backup/repository_open.h"
 #include "tests/lib/archive/archive_fixture.h"

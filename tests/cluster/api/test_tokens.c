@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include <cmocka.h>
+#undef stop /* A macro of cmocka 2. */
 
 #include "tests/lib/base/command_line.h"
 #include "tests/lib/base/patience.h"

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include <cmocka.h>
+#undef stop /* A macro of cmocka 2. */
 
 #include "storage/kv/store.h"
 #include "tests/lib/base/deadline.h"

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include <cmocka.h>
+#undef stop /* A macro of cmocka 2. */
 
 #include "tests/lib/api/stub_server.h"
 #include "tests/lib/base/patience.h"

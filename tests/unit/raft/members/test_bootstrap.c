@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include <cmocka.h>
+#undef stop /* A macro of cmocka 2. */
 
 #include "base/core/queue.h"
 #include "raft/members/bootstrap.h"
