@@ -65,7 +65,7 @@ static void assert_steps(const char *expected)
                              json_is_true(json_object_get(step, "ok")) ? '+' : '-');
     }
     buffer_append_byte(&found, '\0');
-    assert_string_equal(found.data, expected);
+    assert_string_equal((const char *)found.data, expected);
     buffer_close(&found);
 }
 

@@ -175,7 +175,7 @@ static void check_what_came_back(void)
          "\"data\":{\"a\":12345678901234567890123}}]}");
     assert_true(json_is_true(answer_member(&f.answer, "duplicate")));
     call(200, "GET", NS "items/p/gone", NULL);
-    assert_string_equal(f.answer.response.body.data, "{ \"a\": 1 }");
+    assert_string_equal((const char *)f.answer.response.body.data, "{ \"a\": 1 }");
     assert_non_null(answer_header(&f.answer, "Holdfast-Expires-At"));
     call(200, "GET", NS "items/p/new", NULL);
     call(404, "GET", NS "items/other", NULL);

@@ -34,7 +34,7 @@ static void expect(const char *stored, const char *fetched, const char *expected
     struct buffer merged = merge(slice_of_string(stored), slice_of_string(fetched), 0);
 
     buffer_append_byte(&merged, 0);
-    assert_string_equal(merged.data, expected);
+    assert_string_equal((const char *)merged.data, expected);
     buffer_close(&merged);
 }
 
