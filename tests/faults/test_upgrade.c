@@ -3,7 +3,8 @@
  * everything is still there; so it is when this version restores their archive and their snapshot,
  * or finishes their prepared restore. Tasks that were in the middle of their steps then finish.
  *
- * Without HOLDFAST_TEST_ROUNDS, only the newest release gets all tests. An argument selects the
+ * Without HOLDFAST_TEST_ROUNDS, only the newest release gets all tests. With SKIP_RELEASE_TESTS, a
+ * test runs only with the newest release and the oldest that it applies to. An argument selects the
  * release with that format. Prints NOT RUN where there is no history. What happens when the feature
  * level rises is in test_feature_level.c. */
 #include <setjmp.h>
@@ -631,6 +632,13 @@ static void its_interface_is_what_was_written_down(void **state)
                             released.release.format, released.directory));
 }
 
+static bool wants_all_releases(void)
+{
+    const char *skips = getenv("SKIP_RELEASE_TESTS");
+
+    return skips == NULL || skips[0] == '\0' || strcmp(skips, "0") == 0;
+}
+
 int main(int argc, char **argv)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -652,17 +660,24 @@ int main(int argc, char **argv)
     int failed = 0;
 
     for (unsigned i = 0; i < n_releases; i++) {
+        const bool is_selected = argc > 1 || i == 0 || i == n_releases - 1 || wants_all_releases();
+
         if (argc > 1 && strtoul(argv[1], NULL, 10) != releases[i].format) {
+            continue;
+        }
+        if (!is_selected && releases[i].format != FIRST_PREPARED) {
             continue;
         }
         n_tested++;
         build(&releases[i]);
         process_limit_test(PROCESS_LIMIT_S);
-        failed += cmocka_run_group_tests_name(releases[i].commit, tests, NULL, NULL);
+        if (is_selected) {
+            failed += cmocka_run_group_tests_name(releases[i].commit, tests, NULL, NULL);
+        }
         if (releases[i].format >= FIRST_PREPARED) {
             failed += cmocka_run_group_tests_name(releases[i].commit, prepared_tests, NULL, NULL);
         }
-        if (test_is_full() || i == n_releases - 1) {
+        if (is_selected && (test_is_full() || i == n_releases - 1)) {
             failed += cmocka_run_group_tests_name(releases[i].commit, further_tests, NULL, NULL);
         }
     }

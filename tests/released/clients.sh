@@ -6,7 +6,8 @@
 # shellcheck source=/dev/null
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/shell/common"
 
-commits=() # The releases with client libraries. Each is checked out in $work/COMMIT.
+first_with_clients=3
+commits=() # The tested releases. Each is checked out in $work/COMMIT.
 failed_files=()
 
 # correct_tests DIR: remove races and outdated limits from a release's tests. Its libraries are not changed.
@@ -51,23 +52,22 @@ check_out() {
     (cd "$2/clients/typescript" && node scripts/build.js --noCheck --noResolve) # As in tools/build-client.
 }
 
-# begin_clients_test NAME: begin_test, and check out the releases.
+# begin_clients_test NAME FORMAT: begin_test, and check out the releases. FORMAT selects one, unless it is empty.
 begin_clients_test() {
-    local commit listed
+    local commit format
     need clients git node "$top/build-python/bin/pytest" "$top/clients/typescript/node_modules/.bin/tsc"
     max_jobs=${CLUSTER_JOBS:-$((2 * $(nproc)))}
     [[ $max_jobs =~ ^[1-9][0-9]*$ ]] || fail "CLUSTER_JOBS must be a positive number, not \"$max_jobs\""
     begin_test "$1"
     export HOLDFASTD=$build/holdfastd
     export PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 # The plugins of other tools take longer to load than most files to run.
-    mapfile -t listed < <(released_commits | cut -c 1-12)
-    for commit in "${listed[@]}"; do
+    select_formats $first_with_clients "$2"
+    for format in "${formats[@]}"; do
+        commit=$(released_commit "$format" | cut -c 1-12)
         git -C "$top" cat-file -e "$commit^{commit}" || not_run "the Git history does not contain $commit"
-        [ -n "$(git -C "$top" ls-tree "$commit" clients)" ] || continue # A release without libraries.
         check_out "$commit" "$work/$commit"
         commits+=("$commit")
     done
-    [ ${#commits[@]} -gt 0 ] || fail 'docs/compatibility.md lists no release with client libraries'
 }
 
 # reason_to_omit FILE: prints why that released test is not run, or fails if it is run.
