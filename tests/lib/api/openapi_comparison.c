@@ -170,23 +170,19 @@ static void compare_values(const struct comparison *comparison, const char *plac
     }
 }
 
-/* Bodies state their defaults in words, as generators misuse the keyword. */
-static bool has_default(const json_t *schema, const json_t *value)
+/* Bodies state their defaults in words, as generators misuse the keyword. Returns a new reference,
+ * or NULL if there is no default, or it is not a JSON value. */
+static json_t *default_of(const json_t *schema)
 {
     static const char lead[] = "Default: ";
     const char *text = json_string_value(json_object_get(schema, "description"));
     const char *stated = text == NULL ? NULL : strstr(text, lead);
-    json_t *parsed;
-    bool is_equal;
 
     if (stated == NULL) {
-        return json_equal(value, json_object_get(schema, "default"));
+        return json_incref(json_object_get(schema, "default"));
     }
     stated += strlen(lead);
-    parsed = json_loadb(stated, strcspn(stated, "."), JSON_DECODE_ANY, NULL);
-    is_equal = json_equal(value, parsed);
-    json_decref(parsed);
-    return is_equal;
+    return json_loadb(stated, strcspn(stated, "."), JSON_DECODE_ANY, NULL);
 }
 
 static void compare_limits(const struct comparison *comparison, const char *place,
@@ -198,7 +194,8 @@ static void compare_limits(const struct comparison *comparison, const char *plac
     } limits[] = {{"minimum", true},       {"minLength", true},  {"minItems", true},
                   {"maximum", false},      {"maxLength", false}, {"maxItems", false},
                   {"maxProperties", false}};
-    const json_t *fallback = json_object_get(earlier, "default");
+    json_t *old_default = default_of(earlier);
+    json_t *new_default = default_of(later);
 
     for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
         const json_t *old = json_object_get(earlier, limits[i].name);
@@ -211,9 +208,11 @@ static void compare_limits(const struct comparison *comparison, const char *plac
                    (long long)json_integer_value(old), (long long)json_integer_value(new));
         }
     }
-    if (fallback != NULL && !has_default(later, fallback)) {
+    if (old_default != NULL && !json_equal(old_default, new_default)) {
         report(comparison, place, "the default is another one");
     }
+    json_decref(old_default);
+    json_decref(new_default);
 }
 
 static void compare_required(const struct comparison *comparison, enum side side, const char *place,
