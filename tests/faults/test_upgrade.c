@@ -37,6 +37,7 @@
 /* The release that is upgraded from. */
 static struct {
     struct release release;
+    bool is_newest;
     char directory[256]; /* Of its programs. */
     char daemon[300];
     char command_line[300];
@@ -623,13 +624,15 @@ static void its_prepared_restore_is_continued_and_finished(void **state)
 
 /* --- tests/released/ --- */
 
+/* Only the newest release has its OpenAPI document there. */
 static void its_interface_is_what_was_written_down(void **state)
 {
     (void)state;
     need_released_programs();
     assert_true(process_run("/dev/stderr",
-                            "diff -r " HOLDFAST_SOURCE "/tests/released/%u '%s/interface'",
-                            released.release.format, released.directory));
+                            "diff -r %s " HOLDFAST_SOURCE "/tests/released/%u '%s/interface'",
+                            released.is_newest ? "" : "-x openapi.json", released.release.format,
+                            released.directory));
 }
 
 static bool wants_all_releases(void)
@@ -670,6 +673,7 @@ int main(int argc, char **argv)
         }
         n_tested++;
         build(&releases[i]);
+        released.is_newest = i == n_releases - 1;
         process_limit_test(PROCESS_LIMIT_S);
         if (is_selected) {
             failed += cmocka_run_group_tests_name(releases[i].commit, tests, NULL, NULL);
@@ -677,7 +681,7 @@ int main(int argc, char **argv)
         if (releases[i].format >= FIRST_PREPARED) {
             failed += cmocka_run_group_tests_name(releases[i].commit, prepared_tests, NULL, NULL);
         }
-        if (is_selected && (test_is_full() || i == n_releases - 1)) {
+        if (is_selected && (test_is_full() || released.is_newest)) {
             failed += cmocka_run_group_tests_name(releases[i].commit, further_tests, NULL, NULL);
         }
     }

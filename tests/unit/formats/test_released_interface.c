@@ -1,6 +1,7 @@
 /* What programs and scripts use of the released versions is still there: the API, by its OpenAPI
  * document, its routes and problem types; the commands, flags and variables of the programs; and
- * the settings of the daemon. What the released versions had is in tests/released/. */
+ * the settings of the daemon. What the released versions had is in tests/released/, except for
+ * the OpenAPI documents before the newest, which come from the Git history. */
 #include <ctype.h>
 #include <fnmatch.h>
 #include <setjmp.h>
@@ -11,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -51,12 +53,68 @@ static FILE *open_of_release(const struct release *release, const char *name)
     return file;
 }
 
-static json_t *load_openapi_of_release(const struct release *release)
+/* Run a shell's command; its output ends with NUL. Gives the exit status. */
+static int run(struct buffer *output, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+static int run(struct buffer *output, const char *format, ...)
 {
-    FILE *file = open_of_release(release, "openapi.json");
+    char command[MAX_COMMAND];
+    va_list args;
+    FILE *pipe;
+    size_t size;
+
+    va_start(args, format);
+    assert_true(vsnprintf(command, sizeof command, format, args) < MAX_COMMAND);
+    va_end(args);
+    pipe = popen(command, "re");
+    assert_non_null(pipe);
+    do {
+        size = fread(buffer_reserve(output, MAX_LINE), 1, MAX_LINE, pipe);
+        output->size += size;
+    } while (size > 0);
+    buffer_append_byte(output, '\0');
+    return WEXITSTATUS(pclose(pipe));
+}
+
+static json_t *load_newest_openapi(const struct fixture *f)
+{
+    FILE *file = open_of_release(&f->releases[f->n_releases - 1], "openapi.json");
     json_t *document = json_loadf(file, 0, NULL);
 
     (void)fclose(file); /* Only read. */
+    assert_non_null(document);
+    return document;
+}
+
+/* A source archive has only the document of the newest release. */
+static unsigned oldest_with_openapi(const struct fixture *f)
+{
+    if (access(HOLDFAST_SOURCE "/.git", F_OK) == 0) {
+        return 0;
+    }
+    print_message("without Git history, only the newest release is compared\n");
+    return f->n_releases - 1;
+}
+
+/* Skips the rest of the test if the clone lacks the commit, so begin with the newest. */
+static json_t *load_openapi(const struct fixture *f, unsigned number)
+{
+    const char *commit = f->releases[number].commit;
+    struct buffer text = BUFFER_EMPTY;
+    json_t *document;
+    int status;
+
+    if (number == f->n_releases - 1) {
+        return load_newest_openapi(f);
+    }
+    status = run(&text, "git -C '%s' cat-file blob %s:docs/openapi.json", HOLDFAST_SOURCE, commit);
+    document = json_loads((const char *)text.data, 0, NULL);
+    buffer_close(&text);
+    if (status != 0) {
+        print_message("*** NOT RUN: the Git history does not contain %s ***\n", commit);
+        skip();
+    }
     assert_non_null(document);
     return document;
 }
@@ -107,20 +165,20 @@ static void remove_corrections(struct buffer *broken)
 static void the_openapi_document_keeps_what_was_released(void **state)
 {
     const struct fixture *f = *state;
-    json_t *current = json_load_file(HOLDFAST_SOURCE "/docs/openapi.json", 0, NULL);
 
-    assert_non_null(current);
-    for (unsigned i = 0; i < f->n_releases; i++) {
-        json_t *released = load_openapi_of_release(&f->releases[i]);
+    for (unsigned i = f->n_releases, oldest = oldest_with_openapi(f); i-- > oldest;) {
+        json_t *released = load_openapi(f, i);
+        json_t *current = json_load_file(HOLDFAST_SOURCE "/docs/openapi.json", 0, NULL);
         struct buffer broken = BUFFER_EMPTY;
 
+        assert_non_null(current);
         openapi_compare(released, current, &broken);
         remove_corrections(&broken);
 
         assert_nothing_is_broken(&f->releases[i], &broken);
         json_decref(released);
+        json_decref(current);
     }
-    json_decref(current);
 }
 
 /* "/v1/archives/{id}" becomes "/v1/archives/x". */
@@ -162,8 +220,8 @@ static void every_released_operation_has_a_handler(void **state)
 {
     const struct fixture *f = *state;
 
-    for (unsigned i = 0; i < f->n_releases; i++) {
-        json_t *released = load_openapi_of_release(&f->releases[i]);
+    for (unsigned i = f->n_releases, oldest = oldest_with_openapi(f); i-- > oldest;) {
+        json_t *released = load_openapi(f, i);
         struct buffer broken = BUFFER_EMPTY;
         const char *path;
         const char *method;
@@ -218,30 +276,6 @@ static const char *daemon_program(void)
     const char *program = getenv("HOLDFASTD");
 
     return program == NULL ? "./holdfastd" : program;
-}
-
-/* Run a shell's command; its output ends with NUL. Gives the exit status. */
-static int run(struct buffer *output, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-
-static int run(struct buffer *output, const char *format, ...)
-{
-    char command[MAX_COMMAND];
-    va_list args;
-    FILE *pipe;
-    size_t size;
-
-    va_start(args, format);
-    assert_true(vsnprintf(command, sizeof command, format, args) < MAX_COMMAND);
-    va_end(args);
-    pipe = popen(command, "re");
-    assert_non_null(pipe);
-    do {
-        size = fread(buffer_reserve(output, MAX_LINE), 1, MAX_LINE, pipe);
-        output->size += size;
-    } while (size > 0);
-    buffer_append_byte(output, '\0');
-    return WEXITSTATUS(pclose(pipe));
 }
 
 /* The same line, in a text whose lines all end with "\n". */
@@ -443,7 +477,7 @@ static void the_comparison_finds_what_breaks_clients(void **state)
          "field status was always there and is optional\n"},
     };
     const struct fixture *f = *state;
-    json_t *released = load_openapi_of_release(&f->releases[0]);
+    json_t *released = load_newest_openapi(f);
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         json_t *changed = json_deep_copy(released);
@@ -469,7 +503,7 @@ static void the_comparison_lets_more_be_offered(void **state)
         const char *place;
         const char *value;
     } cases[] = {
-        {"paths|/v1/agents", "{\"get\": {\"responses\": {\"200\": {}}}}"},
+        {"paths|/v1/colors", "{\"get\": {\"responses\": {\"200\": {}}}}"},
         {"paths|/v1/snapshot|delete", "{\"responses\": {\"204\": {}}}"},
         {"components|parameters|order|schema|enum", "[\"asc\", \"desc\", \"random\"]"},
         {"components|parameters|order|description", "\"Another text.\""},
@@ -479,16 +513,17 @@ static void the_comparison_lets_more_be_offered(void **state)
         {SCHEMAS "|SessionRow|required", "[\"id\"]"},
     };
     const struct fixture *f = *state;
-    json_t *released = load_openapi_of_release(&f->releases[0]);
+    json_t *released = load_newest_openapi(f);
     json_t *changed = json_deep_copy(released);
     struct buffer broken = BUFFER_EMPTY;
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         change(changed, cases[i].place, cases[i].value);
     }
+    change(released, SCHEMAS "|SessionRow|required", NULL); /* So that "id" is a new promise. */
     openapi_compare(released, changed, &broken);
 
-    assert_nothing_is_broken(&f->releases[0], &broken);
+    assert_nothing_is_broken(&f->releases[f->n_releases - 1], &broken);
     json_decref(changed);
     json_decref(released);
 }
