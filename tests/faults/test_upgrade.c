@@ -629,10 +629,9 @@ static void its_interface_is_what_was_written_down(void **state)
 {
     (void)state;
     need_released_programs();
-    assert_true(process_run("/dev/stderr",
-                            "diff -r %s " HOLDFAST_SOURCE "/tests/released/%u '%s/interface'",
-                            released.is_newest ? "" : "-x openapi.json", released.release.format,
-                            released.directory));
+    assert_true(process_run(
+        "/dev/stderr", "diff -r %s " HOLDFAST_SOURCE "/tests/released/%u '%s/interface'",
+        released.is_newest ? "" : "-x openapi.json", released.release.format, released.directory));
 }
 
 static bool wants_all_releases(void)

@@ -27,6 +27,8 @@ correct_tests() {
     # The examples of several releases may start at the same time, so each searches for free ports in its own range.
     [ ! -e "$1/tools/run-example" ] ||
         sed -i "s/^choose_ports 7580/choose_ports $((7584 - 300 * ${#commits[@]}))/" "$1/tools/run-example"
+    file=$1/clients/typescript/test/full/sleep.test.js
+    [ ! -e "$file" ] || sed -i "s/choose_ports 7582/choose_ports $((7586 - 300 * ${#commits[@]}))/" "$file"
     # A task group can cancel this test's simulated crash before a thread starts it, and the test then hangs.
     file=$1/clients/python/tests/full/test_step_property.py
     [ ! -e "$file" ] ||

@@ -1,15 +1,22 @@
-"""As unfinished.py, with Pydantic AI. Usage: python unfinished_agents.py begin|finish PREFIX"""
+"""As unfinished.py, with Pydantic AI.
+
+usage: python unfinished_agents.py begin|finish PREFIX FORMAT
+"""
 
 import asyncio
 import sys
 import threading
 import time
+from dataclasses import dataclass
+from datetime import date
 
+from pydantic import BaseModel
 from pydantic_ai import (
     Agent,
     DeferredToolRequests,
     ModelResponse,
     ModelRetry,
+    RunContext,
     TextPart,
     ToolCallPart,
 )
@@ -18,7 +25,8 @@ from pydantic_ai.models.function import FunctionModel
 from holdfast_client import Holdfast
 from holdfast_client.pydantic_ai import HoldfastDurability, durable
 
-phase, agent_id = sys.argv[1:]
+phase, agent_id, data_format = sys.argv[1:]
+has_outputs = int(data_format) >= 6
 hf = Holdfast()
 stuck = threading.Event()
 
@@ -66,7 +74,55 @@ def agent_for(task):
     return agent
 
 
+class Invoice(BaseModel):
+    due: date
+
+
+@dataclass
+class Line:
+    cents: int
+
+
+OUTPUT = {"invoice": Invoice(due=date(2030, 1, 2)), 7: (Line(250), [None, 0.5, True])}
+
+
+async def bill(task):
+    """Records a refused output, then one with every kind of value, and their usage."""
+
+    async def respond(messages, info):
+        turn = sum(message.kind == "response" for message in messages)
+        print(task.id, f"model/{turn}", flush=True)
+        call = ToolCallPart(info.output_tools[0].name, {"n": turn}, tool_call_id=f"c{turn}")
+        return ModelResponse([call])
+
+    def issue(ctx: RunContext, n: int):
+        print(task.id, f"output/{n}", flush=True)
+        ctx.usage.requests += 10
+        if n == 0:
+            raise ModelRetry("try another")
+        return OUTPUT
+
+    agent = Agent(
+        FunctionModel(respond),
+        name="biller",
+        output_type=issue,
+        capabilities=[HoldfastDurability()],
+    )
+
+    @agent.output_validator
+    def validate(output):
+        print(task.id, "validator", flush=True)
+        return ["valid", output]
+
+    with durable(task):
+        result = await agent.run("go")
+    await task.wait_for("approval", timeout_ms=3_600_000)
+    return [repr(result.output), result.usage.requests]
+
+
 async def handler(task):
+    if task.payload == "bill":
+        return await bill(task)
     agent = agent_for(task)
     with durable(task):
         result = await agent.run("go")
@@ -87,7 +143,15 @@ if phase == "begin":
     stuck.wait()
     while hf.tasks.get(f"{agent_id}-pay").suspended_on != "approval":
         time.sleep(0.02)
+    if has_outputs:
+        hf.tasks.create(agent_id, id=f"{agent_id}-bill", payload="bill")
+        while hf.tasks.get(f"{agent_id}-bill").suspended_on != "approval":
+            time.sleep(0.02)
 else:
+    if has_outputs:
+        hf.tasks.signal(f"{agent_id}-bill", "approval", True)
+        task = hf.tasks.wait(f"{agent_id}-bill")
+        assert (task.error, task.result) == (None, [repr(["valid", OUTPUT]), 22]), task
     hf.tasks.signal(f"{agent_id}-pay", "approval", True)
     for kind in "pay", "slow":
         task = hf.tasks.wait(f"{agent_id}-{kind}")

@@ -25,6 +25,7 @@
 #define ROWS_DEPTH   3 /* Place, key, field. */
 #define STEPS_DEPTH  4 /* Task, records, number, field. */
 #define ANSWER_DEPTH 5 /* Body, results, number, body, field. */
+#define SEARCH_LEVEL 6 /* Searching needs no level, but all programs of this one have it. */
 
 struct request {
     unsigned status; /* Of the answer. */
@@ -145,13 +146,26 @@ static const struct request level_3_requests[] = {
     {200, "GET", "/schedules/offset", NULL, NULL, NULL},
 };
 
+/* Each form of a stored vector, for assert_vectors_are_found(). */
+static const struct request level_6_requests[] = {
+    {201, "PUT", "/items/vectors/numbers", NULL, JSON, "{\"kind\":\"fact\",\"v\":[0.4,-3e-1]}"},
+    {201, "PUT", "/items/vectors/compact", NULL, JSON, "{\"kind\":\"fact\",\"v\":\"HoE=\"}"},
+    {201, "PUT", "/items/vectors/several?user_id=u-7", NULL, JSON,
+     "{\"kind\":\"fact\",\"v\":[[0,1],\"f4E=\"]}"},
+    {201, "PUT", "/items/vectors/empty", NULL, JSON, "{\"kind\":\"fact\",\"v\":[]}"},
+    {201, "PUT", "/items/vectors/absent", NULL, JSON, "{\"kind\":\"fact\"}"},
+    {201, "PUT", "/items/vectors/filtered", NULL, JSON, "{\"kind\":\"guess\",\"v\":[0,-1]}"},
+};
+
 #define N_LEVEL_1 (sizeof requests / sizeof requests[0])
 #define N_LEVEL_2 (sizeof level_2_requests / sizeof level_2_requests[0])
 #define N_LEVEL_3 (sizeof level_3_requests / sizeof level_3_requests[0])
+#define N_LEVEL_6 (sizeof level_6_requests / sizeof level_6_requests[0])
 
 static size_t count_requests(const struct sample_data *data)
 {
-    return N_LEVEL_1 + (data->level < 2 ? 0 : N_LEVEL_2) + (data->level < 3 ? 0 : N_LEVEL_3);
+    return N_LEVEL_1 + (data->level < 2 ? 0 : N_LEVEL_2) + (data->level < 3 ? 0 : N_LEVEL_3) +
+           (data->level < SEARCH_LEVEL ? 0 : N_LEVEL_6);
 }
 
 static const struct request *request_at(size_t number)
@@ -160,7 +174,11 @@ static const struct request *request_at(size_t number)
         return &requests[number];
     }
     number -= N_LEVEL_1;
-    return number < N_LEVEL_2 ? &level_2_requests[number] : &level_3_requests[number - N_LEVEL_2];
+    if (number < N_LEVEL_2) {
+        return &level_2_requests[number];
+    }
+    number -= N_LEVEL_2;
+    return number < N_LEVEL_3 ? &level_3_requests[number] : &level_6_requests[number - N_LEVEL_3];
 }
 
 /* --- Comparing --- */
@@ -301,6 +319,38 @@ static json_t *read_rows(struct http_client *client, const char *ns)
     return places;
 }
 
+static void assert_vectors_are_found(const struct sample_data *data, struct http_client *client,
+                                     const char *ns)
+{
+    static const struct {
+        const char *key;
+        double score; /* Only two decimal places are promised. */
+    } nearest[] = {
+        {"vectors/compact", 0.973}, {"vectors/several", 0.707}, {"vectors/numbers", 0.6}};
+    const size_t n_nearest = sizeof nearest / sizeof nearest[0];
+    struct answer answer = {0};
+    char target[128];
+
+    if (data->level < SEARCH_LEVEL) {
+        return;
+    }
+    (void)snprintf(target, sizeof target, NAMESPACES "%s/search/items", ns);
+    expect(&answer, client, 200, "POST", target, NULL,
+           "{\"prefix\":\"vectors/\",\"field\":\"v\",\"vector\":[0,-1],"
+           "\"filter\":{\"kind\":\"fact\"}}");
+    assert_int_equal(answer_integer(&answer, "scanned"), N_LEVEL_6);
+    assert_int_equal(answer_integer(&answer, "skipped"), 1);
+    assert_int_equal(json_array_size(answer_member(&answer, "items")), n_nearest);
+    for (size_t i = 0; i < n_nearest; i++) {
+        const json_t *row = json_array_get(answer_member(&answer, "items"), i);
+        double error = json_number_value(value_at(row, "score")) - nearest[i].score;
+
+        assert_string_equal(json_string_value(value_at(row, "key")), nearest[i].key);
+        assert_true(error > -0.005 && error < 0.005);
+    }
+    answer_close(&answer);
+}
+
 struct awaited_level {
     const struct cluster_node *node;
     unsigned level;
@@ -340,8 +390,10 @@ void sample_data_write(struct sample_data *data, const char *ns, const struct cl
     assert_int_equal(mirror_rows_count(data->rows, "namespaces"), 2);
     assert_int_equal(mirror_rows_count(data->rows, "sessions"),
                      level < FEATURE_LEVEL_STEPS ? 6 : 7);
-    assert_int_equal(mirror_rows_count(data->rows, "items"), level < 2 ? 9 : 10);
+    assert_int_equal(mirror_rows_count(data->rows, "items"),
+                     (level < 2 ? 9 : 10) + (level < SEARCH_LEVEL ? 0 : N_LEVEL_6));
     assert_true(mirror_rows_count(data->rows, "events") > APPENDS * MANY_EVENTS);
+    assert_vectors_are_found(data, &client, ns);
     http_client_close(&client);
 }
 
@@ -383,6 +435,7 @@ void sample_data_check(const struct sample_data *data, const struct cluster_node
     assert_kept(data, node->name, data->rows, rows, ROWS_DEPTH);
     json_decref(rows);
     assert_steps_kept(data, &client, data->ns);
+    assert_vectors_are_found(data, &client, data->ns);
     assert_absent(&client, 404, data->ns, "items/expired");
     assert_absent(&client, 410, data->ns, "sessions/deleted");
     http_client_close(&client);
@@ -395,6 +448,7 @@ void sample_data_finish(const struct sample_data *data, const char *ns,
         struct http_client client = cluster_client(node);
 
         assert_steps_kept(data, &client, ns);
+        assert_vectors_are_found(data, &client, ns);
         sample_tasks_finish(&client, ns);
         if (data->level >= FEATURE_LEVEL_CHILDREN) {
             sample_tasks_finish_family(&client, ns);

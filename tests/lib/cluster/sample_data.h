@@ -26,12 +26,13 @@ void sample_data_write(struct sample_data *data, const char *ns, const struct cl
                        unsigned level);
 
 /* Every row is as it was, field by field, and every request is answered as it was, without being
- * executed again. There may be more rows, and more fields. */
+ * executed again. There may be more rows, and more fields. A search finds the stored vectors. */
 void sample_data_check(const struct sample_data *data, const struct cluster_node *node);
 
 /* The tasks that have stored steps continue in @ns, which is the data's namespace or an imported
  * copy of it, and finish without repeating a step. Below their feature level there are none. This
- * changes rows, so sample_data_check() cannot follow in that namespace. */
+ * changes rows, so sample_data_check() cannot follow in that namespace. The vectors are searched
+ * in @ns too. */
 void sample_data_finish(const struct sample_data *data, const char *ns,
                         const struct cluster_node *node);
 
