@@ -50,7 +50,7 @@ class Agent extends AbstractAgent {
 }
 
 const route = expressAguiHandler(hf, { agent_id, user: () => 'ada', task: { backoff_ms: 1 } })
-const server = createServer(route).listen(0, '127.0.0.1')
+const server = createServer({ keepAliveTimeout: 0 }, route).listen(0, '127.0.0.1')
 await once(server, 'listening')
 const worker = hf.worker(
   agent_id,
