@@ -162,6 +162,7 @@ unit_tests += \
 	tests/unit/raft/log/test_pointers \
 	tests/unit/raft/log/test_promise \
 	tests/unit/raft/log/test_segments \
+	tests/unit/raft/log/test_synchronous \
 	tests/unit/raft/members/test_bootstrap \
 	tests/unit/raft/members/test_joining \
 	tests/unit/raft/members/test_lag \
@@ -206,6 +207,7 @@ unit_tests += \
 	tests/unit/raft/seam/test_transport \
 	tests/unit/raft/seam/test_window
 
+tests_unit_raft_log_test_synchronous_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=open
 tests_unit_raft_log_test_disk_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=clock_sleep_ms
 tests_unit_raft_log_test_pointers_LDFLAGS = $(FAULTS)
 tests_unit_raft_log_test_promise_LDFLAGS = $(FAULTS)

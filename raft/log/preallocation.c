@@ -9,6 +9,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -94,6 +95,24 @@ static int fill(int fd, size_t size)
     return rv == 0 || rv == ENOSPC || rv == EDQUOT ? rv : write_zeros(fd, size);
 }
 
+/* libraft asks for durability only with a flag of each asynchronous write, which gVisor ignores.
+ * fcntl() cannot set O_DSYNC, so the file is opened again. Returns an errno, or 0. */
+static int make_synchronous(int fd)
+{
+    char path[32];
+    int synchronous;
+    int rv;
+
+    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd); /* Fits. */
+    synchronous = open(path, O_WRONLY | O_DSYNC | O_CLOEXEC);
+    if (synchronous < 0) {
+        return errno;
+    }
+    rv = dup3(synchronous, fd, O_CLOEXEC) < 0 ? errno : 0;
+    (void)close(synchronous); /* Nothing was written through it. */
+    return rv;
+}
+
 /* As the C library's. What fails to be filled is told like what fails to be allocated. */
 int posix_fallocate(int fd, off_t offset, off_t size)
 {
@@ -106,12 +125,13 @@ int posix_fallocate(int fd, off_t offset, off_t size)
     }
     atomic_store(&used_bytes, 0);
     rv = allocate(fd, offset, size);
-    rv = rv == 0 ? fill(fd, (size_t)size) : rv;
+    rv = rv == 0 || rv == EOPNOTSUPP ? fill(fd, (size_t)size) : rv;
+    rv = rv == 0 ? make_synchronous(fd) : rv; /* Last, or each piece of zeros would be synced. */
     if (rv == 0) {
         atomic_fetch_add(&n_filled, 1);
     }
     atomic_store(&last_error, rv);
-    return rv;
+    return rv == EOPNOTSUPP ? EIO : rv; /* After EOPNOTSUPP, libraft would use the file anyway. */
 }
 
 #ifdef __GLIBC__

@@ -11,7 +11,8 @@
  * with rests, unless the log grows faster than that.
  *
  * libraft has no setting for it. So this module defines posix_fallocate() in the program, which the
- * dynamic linker prefers to the C library's: it calls that one, and fills what it has allocated. */
+ * dynamic linker prefers to the C library's: it calls that one, and fills what it has allocated.
+ * It then replaces the descriptor by one with O_DSYNC, so that every write to the log is durable. */
 #ifndef HOLDFAST_RAFT_PREALLOCATION_H
 #define HOLDFAST_RAFT_PREALLOCATION_H
 
