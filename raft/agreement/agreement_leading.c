@@ -132,7 +132,8 @@ static bool propose_one(struct agreement *agreement)
         level = level < FEATURE_LEVEL_TOKENS ? FEATURE_LEVEL_TOKENS : level;
     }
     proposer_make(proposer, level, (uint16_t)flags,
-                  cluster_time_now(&agreement->time, agreement->now_ms), &entry);
+                  cluster_time_now(&agreement->time, agreement->now_ms),
+                  seam_next_index(agreement->seam), &entry);
     status = seam_propose(agreement->seam, buffer_slice(&entry), &index);
     buffer_close(&entry);
     if (status != STATUS_OK) {

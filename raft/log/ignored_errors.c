@@ -33,7 +33,7 @@ void ignored_errors_watch(struct ignored_errors *errors, const char *message)
                  "check the disk for errors and free space, and the limit of open files");
         }
     } else if (strncmp(message, NOT_CLOSED_TRACE, strlen(NOT_CLOSED_TRACE)) == 0) {
-        /* A removed file is damage, which the next start checks for (rule 5 has the limit). */
+        /* A removed file is damage, which the next start checks for (rule 5). */
         if (strstr(message, uv_strerror(UV_ENOENT)) == NULL) {
             stop("could not close a log segment", message + strlen(NOT_CLOSED_TRACE));
         }

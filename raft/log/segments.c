@@ -21,9 +21,11 @@
 #include "base/core/memory.h"
 #include "base/core/slice.h"
 #include "base/os/files.h"
+#include "storage/schema/entry.h"
 
 #define FORMAT            1
 #define FORMAT_BYTES      8
+#define TYPE_COMMAND      1 /* libraft's RAFT_COMMAND. */
 
 static uint64_t get_u64(const uint8_t *p)
 {
@@ -147,10 +149,12 @@ static enum status corrupt(struct check *check, const struct segment *segment, s
                      check->directory, segment->name, offset, what);
 }
 
-/* Give the entries of an undamaged batch, of which the first has @index. */
-static enum status give_entries(struct check *check, struct slice bytes,
-                                const struct log_batch *batch, uint64_t index)
+/* Check and give the entries of the intact batch at @offset, of which the first has @index. */
+static enum status give_entries(struct check *check, const struct segment *segment,
+                                struct slice content, size_t offset, const struct log_batch *batch,
+                                uint64_t index)
 {
+    const struct slice bytes = slice_from(content, offset);
     struct slice rest =
         slice_from(bytes, LOG_BATCH_HEAD_BYTES + (size_t)batch->n_entries * LOG_BATCH_ENTRY_BYTES);
     enum status status = STATUS_OK;
@@ -158,7 +162,13 @@ static enum status give_entries(struct check *check, struct slice bytes,
     for (uint64_t i = 0; i < batch->n_entries && status == STATUS_OK; i++, index++) {
         const struct log_batch_entry entry = log_batch_entry_at(bytes, i);
 
-        if (index > check->after) {
+        if (entry.type == TYPE_COMMAND &&
+            !entry_belongs_at(slice_of(rest.data, entry.size), index)) {
+            return corrupt(check, segment, offset,
+                           "an entry belongs at another index, so entries are missing, repeated "
+                           "or misplaced");
+        }
+        if (check->cb != NULL && index > check->after) {
             status = check->cb(check->data, index, entry.term, entry.type,
                                slice_of(rest.data, entry.size), check->error);
         }
@@ -173,6 +183,7 @@ static enum status walk(struct check *check, const struct segment *segment, stru
                         uint64_t first, size_t *offset, uint64_t *n_entries)
 {
     struct log_batch batch;
+    enum status status;
 
     *offset = FORMAT_BYTES;
     *n_entries = 0;
@@ -181,13 +192,9 @@ static enum status walk(struct check *check, const struct segment *segment, stru
             return corrupt(check, segment, *offset, "a term is lower than the previous one");
         }
         check->summary.last_term = batch.last_term;
-        if (check->cb != NULL) {
-            enum status status =
-                give_entries(check, slice_from(content, *offset), &batch, first + *n_entries);
-
-            if (status != STATUS_OK) {
-                return status;
-            }
+        status = give_entries(check, segment, content, *offset, &batch, first + *n_entries);
+        if (status != STATUS_OK) {
+            return status;
         }
         *n_entries += batch.n_entries;
         *offset += batch.size;

@@ -267,7 +267,7 @@ bool proposer_is_idle(const struct proposer *proposer, uint64_t now_ms)
 }
 
 void proposer_make(struct proposer *proposer, unsigned feature_level, uint16_t flags,
-                   uint64_t time_ms, struct buffer *entry)
+                   uint64_t time_ms, uint64_t index, struct buffer *entry)
 {
     struct link *link = queue_first(&proposer->waiting);
 
@@ -275,6 +275,10 @@ void proposer_make(struct proposer *proposer, unsigned feature_level, uint16_t f
     proposer->n_taken = 0;
     proposer->n_taken_commands = 0;
     entry_begin(entry, feature_level, flags, proposer->term, time_ms);
+    if (MUTATION(rule11_index_too_high)) {
+        index++;
+    }
+    entry_set_index(entry, index);
     while (link != NULL) {
         const struct waiting *waiting = CONTAINER_OF(link, struct waiting, link);
 

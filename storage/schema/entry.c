@@ -5,10 +5,13 @@
 #include "base/core/check.h"
 #include "base/core/limits.h"
 #include "base/core/wire.h"
+#include "storage/schema/feature.h"
 
 #define ENTRY_ALIGNMENT 8
 
-#define OFFSET_TIME 16
+#define OFFSET_LEVEL 1
+#define OFFSET_INDEX 4
+#define OFFSET_TIME  16
 /* Offsets of what entry_finish() fills in. */
 #define OFFSET_BUNDLES  24
 #define OFFSET_SIZE     28
@@ -28,13 +31,39 @@ void entry_begin(struct buffer *buffer, unsigned feature_level, uint16_t flags, 
     wire_put_u8(buffer, ENTRY_VERSION);
     wire_put_u8(buffer, (uint8_t)feature_level);
     wire_put_u16(buffer, flags);
-    wire_put_u32(buffer, 0); /* The group: there is one. */
+    wire_put_u32(buffer, 0); /* See entry_set_index(). */
     wire_put_u64(buffer, term);
     wire_put_u64(buffer, time_ms);
     wire_put_u32(buffer, 0); /* Bundles: counted below, as they are added. */
     wire_put_u32(buffer, 0);
     wire_put_u64(buffer, 0);
     CHECK(buffer->size == ENTRY_HEADER_BYTES);
+}
+
+static bool has_index(struct slice bytes)
+{
+    return bytes.size >= ENTRY_HEADER_BYTES && bytes.data[0] == ENTRY_VERSION &&
+           bytes.data[OFFSET_LEVEL] >= FEATURE_LEVEL_ENTRY_INDEX;
+}
+
+void entry_set_index(struct buffer *buffer, uint64_t index)
+{
+    if (has_index(buffer_slice(buffer))) {
+        wire_set_u32(buffer, OFFSET_INDEX, (uint32_t)index);
+    }
+}
+
+bool entry_belongs_at(struct slice bytes, uint64_t index)
+{
+    struct wire_reader reader;
+    uint32_t low_index;
+
+    if (!has_index(bytes)) {
+        return true;
+    }
+    reader = wire_reader_of(slice_from(bytes, OFFSET_INDEX));
+    low_index = wire_get_u32(&reader);
+    return low_index == 0 || low_index == (uint32_t)index;
 }
 
 void entry_add_bundle(struct buffer *buffer, struct slice bundle)
@@ -168,7 +197,6 @@ enum status entry_decode(struct slice bytes, struct entry *entry, struct error *
     struct entry decoded;
     enum status status;
     uint8_t version = wire_get_u8(&reader);
-    uint32_t group;
     uint32_t size;
     uint64_t checksum;
 
@@ -178,7 +206,7 @@ enum status entry_decode(struct slice bytes, struct entry *entry, struct error *
     }
     decoded.feature_level = wire_get_u8(&reader);
     decoded.flags = wire_get_u16(&reader);
-    group = wire_get_u32(&reader);
+    decoded.low_index = wire_get_u32(&reader);
     decoded.term = wire_get_u64(&reader);
     decoded.time_ms = wire_get_u64(&reader);
     decoded.n_bundles = wire_get_u32(&reader);
@@ -195,11 +223,12 @@ enum status entry_decode(struct slice bytes, struct entry *entry, struct error *
     if (decoded.feature_level == 0) {
         return error_set(error, STATUS_CORRUPT, "the log entry has no feature level");
     }
-    if ((decoded.flags & ~ENTRY_FLAGS_KNOWN) != 0 || group != 0) {
+    if ((decoded.flags & ~ENTRY_FLAGS_KNOWN) != 0 ||
+        (decoded.low_index != 0 && !has_index(bytes))) {
         return error_set(
             error, STATUS_UNSUPPORTED,
-            "the log entry was written by a newer version of Holdfast: flags %u, group %u",
-            decoded.flags, group);
+            "the log entry was written by a newer version of Holdfast: flags %u, index %u",
+            decoded.flags, decoded.low_index);
     }
     status = check_bundles(&decoded, error);
     if (status != STATUS_OK) {

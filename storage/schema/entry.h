@@ -3,12 +3,13 @@
  * A bundle is what one node collected in a moment; the leader puts its own and those that were
  * forwarded to it into one entry. Pure functions, any thread.
  *
- *   envelope   u8 version, u8 feature level, u16 flags, u32 group, u64 term, u64 time_ms,
+ *   envelope   u8 version, u8 feature level, u16 flags, u32 index, u64 term, u64 time_ms,
  *              u32 number of bundles, u32 size of all bundles, u64 checksum of the rest
  *   bundle     u64 origin, u64 boot, u64 sequence, u32 number of commands, u32 size of all commands
  *   command    u32 size, bytes (see command.h)
  *   padding    zeros up to a multiple of 8, as libraft wants it
  *
+ * The index is the low 32 bits of the entry's index in the log, or 0 below feature level 7.
  * The checksum is the XXH3-64 of the bundles; its seed is the XXH3-64 of the envelope with the
  * checksum as 0. All numbers are little-endian. */
 #ifndef HOLDFAST_STORAGE_ENTRY_H
@@ -36,6 +37,7 @@
 struct entry {
     uint8_t feature_level; /* Whoever executes it must know this one (feature.h). */
     uint16_t flags;
+    uint32_t low_index; /* See entry_set_index(). */
     uint64_t term;    /* The term of the leader that proposed it. */
     uint64_t time_ms; /* The cluster's time: milliseconds since 1970. */
     uint32_t n_bundles;
@@ -53,6 +55,13 @@ struct bundle {
 /* Start an entry in @buffer, which must be empty. */
 void entry_begin(struct buffer *buffer, unsigned feature_level, uint16_t flags, uint64_t term,
                  uint64_t time_ms);
+
+/* Before entry_finish(): the entry will be stored at @index. Does nothing below feature level 7. */
+void entry_set_index(struct buffer *buffer, uint64_t index);
+
+/* False if the entry was made for another index. An entry whose field is 0 belongs anywhere. This
+ * reads only the envelope, and accepts any bytes. */
+bool entry_belongs_at(struct slice bytes, uint64_t index);
 
 /* Append a bundle in its encoded form (header and commands), copied. */
 void entry_add_bundle(struct buffer *buffer, struct slice bundle);

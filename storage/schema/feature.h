@@ -94,7 +94,11 @@
  * - a damaged node keeps its id, and fetches the damaged part again (raft/repair/README.md)
  * - members compare their committed histories, and the minority stops (raft/repair/fork.h)
  *
- * Levels 1 to 5 are released and never change. */
+ * Level 7 brought:
+ *
+ * - log entries carry their own index (entry.h)
+ *
+ * Levels 1 to 6 are released and never change. */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
 
@@ -102,7 +106,7 @@
 
 /* What this program knows. */
 #ifndef FEATURE_LEVEL
-#define FEATURE_LEVEL 6
+#define FEATURE_LEVEL 7
 #endif
 
 /* Of a new cluster, until all have said what they know. */
@@ -271,6 +275,9 @@
 #define FEATURE_LEVEL_REPAIR 6
 /* The leader knows MEMBER_CHANGE_ACCEPT_TIME. */
 #define FEATURE_LEVEL_TIME 6U
+
+/* Log entries carry their own index. */
+#define FEATURE_LEVEL_ENTRY_INDEX 7U
 
 /* What the programs of the first level take at most: limits.h has what the later ones take. */
 #define FEATURE_FIRST_ITEM_BYTES (1u << 20)

@@ -14,8 +14,8 @@
 #include "tests/lib/load/under_load.h"
 
 #define EXIT_OUTDATED  5
-#define EARLIER_LEVEL  6
-#define LATER_LEVEL    7
+#define EARLIER_LEVEL  7
+#define LATER_LEVEL    8
 #define LEVEL          "holdfast_feature_level"
 #define JOINER         CLUSTER_NODES
 #define LOOKS_AT_LEVEL test_rounds(10, 20)
@@ -119,7 +119,7 @@ static void a_node_that_holds_back_holds_the_cluster(void **state)
     struct under_load *f = *state;
 
     f->cluster.nodes[2].extra[0] = "--feature-level";
-    f->cluster.nodes[2].extra[1] = "6";
+    f->cluster.nodes[2].extra[1] = "7";
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         under_load_install(f, i, later_program());
     }
@@ -190,7 +190,7 @@ static void an_earlier_program_is_not_taken_in(void **state)
     assert_true(cluster_start_node(&f->cluster, JOINER));
     assert_true(process_await(&joiner->process));
     expect_log_soon(joiner,
-                    "the cluster uses feature level 7, but \"n4\" only supports levels up to 6");
+                    "the cluster uses feature level 8, but \"n4\" only supports levels up to 7");
     joiner->daemon = later_program();
     assert_true(cluster_start_node(&f->cluster, JOINER));
     assert_true(cluster_wait_node_ready(&f->cluster, JOINER));

@@ -40,6 +40,8 @@ static void try_entry(struct slice bytes)
 
     if (entry_decode(bytes, &entry, &error) == STATUS_OK) {
         entry_begin(&again, entry.feature_level, entry.flags, entry.term, entry.time_ms);
+        entry_set_index(&again, entry.low_index);
+        CHECK(entry_belongs_at(bytes, entry.low_index));
         while (entry_next_bundle(&entry.bundles, &bundle)) {
             buffer_clear(&one);
             encode_bundle(&bundle, &one);
@@ -61,6 +63,7 @@ static void try_sealed_entry(struct slice bundles)
         return;
     }
     entry_begin(&bytes, FEATURE_LEVEL, 0, 1, 1);
+    entry_set_index(&bytes, bundles.size);
     entry_add_bundle(&bytes, bundles);
     entry_finish(&bytes);
     try_entry(buffer_slice(&bytes));

@@ -349,7 +349,7 @@ static void a_snapshot_under_load_becomes_a_cluster(void **state)
     stop_writers(f);
     assert_null(writers_failure(&f->writers));
     assert_true(command_line_run(&f->cli, "snapshot inspect %s -o json", image));
-    assert_int_equal(command_line_integer(&f->cli, "feature_level"), 6);
+    assert_int_equal(command_line_integer(&f->cli, "feature_level"), 7);
     counts[0] = command_line_integer(&f->cli, "sessions");
     counts[1] = command_line_integer(&f->cli, "events");
     counts[2] = command_line_integer(&f->cli, "items");

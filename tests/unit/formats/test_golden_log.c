@@ -349,6 +349,26 @@ static void entry_with_two_bundles(void **state)
     check_bundle(&entry.bundles, 16, second, 1);
 }
 
+static void entries_have_their_index_from_level_7(void **state)
+{
+    static const char *const names[] = {"entry_of_level_6", "entry_of_level_7"};
+    const uint64_t index = 0x1512131415;
+
+    (void)state;
+    for (unsigned level = 6; level <= 7; level++) {
+        struct buffer written = BUFFER_EMPTY;
+        struct entry entry;
+
+        entry_begin(&written, level, 0, 13, 14);
+        entry_set_index(&written, index);
+        entry_finish(&written);
+        golden_check(names[level - 6], buffer_slice(&written));
+        assert_int_equal(entry_decode(buffer_slice(&written), &entry, NULL), STATUS_OK);
+        assert_int_equal(entry.low_index, level == 6 ? 0 : 0x12131415);
+        buffer_close(&written);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -361,6 +381,7 @@ int main(void)
         cmocka_unit_test(operations_on_issuers),
         cmocka_unit_test(transaction_with_an_idempotency_key),
         cmocka_unit_test(entry_with_two_bundles),
+        cmocka_unit_test(entries_have_their_index_from_level_7),
     };
 
     golden_open("log.txt");

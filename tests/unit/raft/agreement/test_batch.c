@@ -127,7 +127,7 @@ static uint32_t propose(struct fixture *f, uint64_t index)
     struct buffer bytes = BUFFER_EMPTY;
     struct entry entry;
 
-    proposer_make(&f->proposer, 1, 0, 1, &bytes);
+    proposer_make(&f->proposer, 1, 0, 1, 1, &bytes);
     assert_int_equal(entry_decode(buffer_slice(&bytes), &entry, NULL), STATUS_OK);
     proposer_proposed(&f->proposer, index, NOW_MS);
     buffer_close(&bytes);
@@ -548,7 +548,7 @@ static void an_empty_entry_comes_now_and_then_without_commands(void **state)
         if (proposer_is_idle(&f->proposer, now_ms)) {
             struct buffer entry = BUFFER_EMPTY;
 
-            proposer_make(&f->proposer, 1, 0, 1, &entry);
+            proposer_make(&f->proposer, 1, 0, 1, 1, &entry);
             proposer_proposed(&f->proposer, 11 + n, now_ms);
             proposer_committed(&f->proposer, 11 + n);
             buffer_close(&entry);

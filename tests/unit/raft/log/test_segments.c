@@ -14,6 +14,7 @@
 
 #include "base/core/wire.h"
 #include "raft/log/segments.h"
+#include "storage/schema/entry.h"
 #include "tests/lib/base/fault.h"
 #include "tests/lib/base/scratch.h"
 
@@ -50,6 +51,12 @@ static void begin(struct fixture *f)
     wire_put_u64(&f->file, 1);
 }
 
+/* These bytes do not look like an envelope with an index. */
+static uint8_t filler(uint64_t offset, uint64_t term)
+{
+    return (uint8_t)(offset * 7 + term + 1);
+}
+
 /* Append a batch of @n entries of @size bytes each (a multiple of 8) and @term. */
 static void add_batch(struct fixture *f, uint64_t n, uint64_t term, uint32_t size)
 {
@@ -65,7 +72,7 @@ static void add_batch(struct fixture *f, uint64_t n, uint64_t term, uint32_t siz
     }
     data = f->file.size;
     for (uint64_t i = 0; i < n * size; i++) {
-        buffer_append_byte(&f->file, (uint8_t)(i * 7 + term));
+        buffer_append_byte(&f->file, filler(i, term));
     }
     wire_set_u32(&f->file, start,
                  log_batch_checksum(f->file.data + start + 8, data - start - 8, 0));
@@ -142,7 +149,7 @@ static enum status on_entry(void *data, uint64_t index, uint64_t term, uint8_t t
     assert_int_equal(term, index <= 3 ? 1 : 2);
     assert_int_equal(type, 1);
     for (size_t i = 0; i < bytes.size && index != 2; i++) { /* The second of a batch goes on. */
-        assert_int_equal(bytes.data[i], (uint8_t)(i * 7 + term));
+        assert_int_equal(bytes.data[i], filler(i, term));
     }
     reading->n++;
     reading->bytes += bytes.size;
@@ -497,6 +504,90 @@ static void a_check_that_fails_says_nothing_of_the_log(void **state)
     assert_true(nth > 10); /* The list, and open, stat, map and close of two files. */
 }
 
+/* --- Entries that know their index --- */
+
+/* Append a batch with @n entries of @level that were made for the indexes from @first on. */
+static void add_indexed(struct fixture *f, unsigned level, uint64_t first, unsigned n)
+{
+    const size_t start = f->file.size;
+    const size_t size = (size_t)n * ENTRY_HEADER_BYTES;
+    uint8_t *data;
+
+    add_batch(f, n, 1, ENTRY_HEADER_BYTES);
+    data = f->file.data + f->file.size - size;
+    for (size_t i = 0; i < n; i++) {
+        struct buffer entry = BUFFER_EMPTY;
+
+        entry_begin(&entry, level, 0, 1, 1);
+        entry_set_index(&entry, first + i);
+        entry_finish(&entry);
+        memcpy(data + i * ENTRY_HEADER_BYTES, entry.data, ENTRY_HEADER_BYTES);
+        buffer_close(&entry);
+    }
+    wire_set_u32(&f->file, start + 4, log_batch_checksum(data, size, 0));
+}
+
+static void expect_misplaced(struct fixture *f, const char *name)
+{
+    save(f, name);
+    assert_int_equal(check(f, 0), STATUS_CORRUPT);
+    assert_non_null(strstr(f->error.text, name));
+    assert_non_null(strstr(f->error.text, "belongs at another index"));
+    assert_int_equal(segments_read(f->directory, UINT64_MAX, on_entry, NULL, &f->summary, NULL),
+                     STATUS_CORRUPT);
+}
+
+static void a_missing_repeated_or_swapped_batch_is_refused(void **state)
+{
+    static const char *const names[] = {"open-1", "0000000000000001-0000000000000006"};
+    static const uint64_t firsts[][3] = {{1, 5, 7}, {1, 3, 3}, {1, 5, 3}, {3, 5, 7}};
+    struct fixture *f = *state;
+
+    for (size_t file = 0; file < 2; file++) {
+        for (size_t i = 0; i < sizeof firsts / sizeof *firsts; i++) {
+            begin(f);
+            for (size_t batch = 0; batch < 3; batch++) {
+                add_indexed(f, 7, firsts[i][batch], 2);
+            }
+            expect_misplaced(f, names[file]);
+        }
+    }
+}
+
+static void levels_6_and_7_share_a_segment(void **state)
+{
+    struct fixture *f = *state;
+
+    begin(f);
+    add_indexed(f, 6, 100, 2);
+    add_indexed(f, 7, 3, 2);
+    save(f, "open-1");
+    assert_int_equal(check(f, 4), STATUS_OK);
+    begin(f);
+    add_indexed(f, 6, 100, 1);
+    add_indexed(f, 7, 3, 2);
+    expect_misplaced(f, "open-1");
+}
+
+static void indexes_continue_after_a_checkpoint_and_across_32_bits(void **state)
+{
+    const uint64_t checkpoint = 4294967293;
+    struct fixture *f = *state;
+
+    begin(f);
+    save(f, "snapshot-1-4294967293-5");
+    save(f, "snapshot-1-4294967293-5.meta");
+    add_indexed(f, 7, checkpoint + 1, 5);
+    save(f, "open-1");
+    assert_int_equal(check(f, 0), STATUS_OK);
+    assert_int_equal(f->summary.last_index, checkpoint + 5);
+    add_indexed(f, 7, checkpoint + 7, 1);
+    expect_misplaced(f, "open-1");
+    begin(f);
+    add_indexed(f, 7, checkpoint + 2, 1);
+    expect_misplaced(f, "open-1");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -521,6 +612,9 @@ int main(void)
         TEST(nothing_may_follow_a_torn_segment),
         TEST(a_later_format_is_not_supported),
         TEST(a_term_that_goes_down_is_refused),
+        TEST(a_missing_repeated_or_swapped_batch_is_refused),
+        TEST(levels_6_and_7_share_a_segment),
+        TEST(indexes_continue_after_a_checkpoint_and_across_32_bits),
         TEST(a_missing_directory_is_told),
         TEST(a_check_that_fails_says_nothing_of_the_log),
         TEST(segments_that_were_never_used_are_removed),

@@ -122,7 +122,7 @@ static struct buffer make_changed_entry(size_t offset, uint8_t value)
 {
     struct buffer bytes = BUFFER_EMPTY;
 
-    entry_begin(&bytes, FEATURE_LEVEL, 0, 1, 1);
+    entry_begin(&bytes, FEATURE_LEVEL_ENTRY_INDEX - 1, 0, 1, 1); /* Its index must be 0. */
     bytes.data[offset] = value;
     entry_finish(&bytes);
     return bytes;
