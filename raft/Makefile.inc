@@ -89,6 +89,7 @@ libraftroom_a_SOURCES = \
 	raft/node/node_storage.c raft/node/node_storage.h \
 	raft/node/node_surveys.c \
 	raft/node/presence.c raft/node/presence.h \
+	raft/node/terms_file.c raft/node/terms_file.h \
 	raft/node/watcher.c raft/node/watcher.h \
 	raft/protocols/backlog.c raft/protocols/backlog.h \
 	raft/protocols/cluster_time.c raft/protocols/cluster_time.h \
@@ -146,6 +147,7 @@ libraftroom_a_SOURCES = \
 	raft/seam/seam_replication.c \
 	raft/seam/seam_send.c \
 	raft/seam/seed.c raft/seam/seed.h \
+	raft/seam/terms.c raft/seam/terms.h \
 	raft/seam/transport.c raft/seam/transport.h \
 	raft/seam/window.c raft/seam/window.h
 
@@ -204,6 +206,7 @@ unit_tests += \
 	tests/unit/raft/repair/test_fork \
 	tests/unit/raft/repair/test_repair_start \
 	tests/unit/raft/seam/test_messages \
+	tests/unit/raft/seam/test_terms \
 	tests/unit/raft/seam/test_transport \
 	tests/unit/raft/seam/test_window
 

@@ -76,7 +76,9 @@ const struct metric metric_table[] = {
     {.section = "Cluster and Raft"},
     {"holdfast_ready", "gauge", METRIC_NODE, VALUE(is_ready),
      .help = "1 if this node can serve all requests, as reported by /readyz."},
-    {"holdfast_raft_term", "gauge", METRIC_NODE, VALUE(node.term), .help = "Current Raft term."},
+    {"holdfast_raft_term", "gauge", METRIC_NODE, VALUE(node.term),
+     .help = "Current Raft term. It jumps after a restart of all nodes, so count elections with "
+             "holdfast_raft_leader_changes_total."},
     {"holdfast_raft_is_leader", "gauge", METRIC_NODE, VALUE(is_leader),
      .help = "1 if this node is the leader."},
     {"holdfast_raft_has_leader", "gauge", METRIC_NODE, VALUE(has_leader),

@@ -72,7 +72,11 @@
     X(rule24_refilled_log_votes)                                                                   \
     X(rule24_repairing_voter_counted)                                                              \
     X(rule25_contradiction_accepted)                                                               \
+    X(rule25_old_terms_forgotten)                                                                  \
+    X(rule25_term_reaches_into_next)                                                               \
     X(rule25_uncommitted_entries_judged)                                                           \
+    X(rule26_no_term_skipped)                                                                      \
+    X(rule26_raised_term_stays)                                                                    \
     X(rule3_index_of_commit)                                                                       \
     X(rule4_lost_log_accepted)                                                                     \
     X(rule4_stored_beyond_commit)                                                                  \

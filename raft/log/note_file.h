@@ -11,7 +11,7 @@
 #include "base/core/buffer.h"
 #include "base/core/error.h"
 
-#define NOTE_FILE_BYTES 1024U /* Of a record, at most. */
+#define NOTE_FILE_BYTES 8192U /* Of a record, at most. */
 
 /* Append the record to @record. STATUS_NOT_FOUND: none was written. STATUS_CORRUPT. STATUS_IO,
  * STATUS_PERMISSION. */

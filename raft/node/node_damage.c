@@ -249,6 +249,9 @@ void node_watch_damage(struct node *node)
     if (node->next.feature_level >= FEATURE_LEVEL_DAMAGE) {
         disk_record_reach(node->disk);
     }
+    if (node->next.feature_level >= FEATURE_LEVEL_TERMS) {
+        terms_file_update(node->terms_file, seam_terms(node->seam));
+    }
     if (node->next.trouble.is_in_doubt && was_doubt_deleted(node)) {
         doubt_give_up(&condition->doubt);
     }
@@ -323,6 +326,9 @@ void node_save_for_damage(struct node *node, bool is_last)
     if (status == STATUS_OK && (is_last || now_ms >= node->sightings_due_ms)) {
         node->sightings_due_ms = now_ms + SAVE_MS;
         status = save_sightings(node, &error);
+    }
+    if (status == STATUS_OK) {
+        status = terms_file_save(node->terms_file, &error);
     }
     if (status != STATUS_OK && log_reminder_is_due(&node->save_reminder, true, now_ms)) {
         log_warn("node", "%s", error.text); /* The next look tries again. */

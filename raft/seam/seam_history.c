@@ -1,6 +1,42 @@
-/* What this node knows to be committed, and whether another member's entries fit it (rule 25). */
+/* What this node knows to be committed, and whether another member's entries fit it (rule 25).
+ * That comparison needs two histories to have different terms (rule 26). */
 #include "base/core/mutation.h"
 #include "raft/seam/seam_private.h"
+
+#define TERM_EPOCH_S 1577836800U /* 2020-01-01. */
+
+/* A node that has known no leader since its start may run on an old copy of its disk, so the next
+ * terms may already have had leaders. The time in seconds is above those terms. A new cluster has
+ * no such past. Whatever the clock says, terms must fit into 32 bits (raft/protocols/drafts.c). */
+uint64_t seam_terms_to_skip(const struct seam *seam, uint64_t term)
+{
+    const bool has_known_leader = seam->heard_term != 0 || seam->leader_term != 0;
+    uint64_t seconds;
+
+    if (MUTATION(rule26_no_term_skipped)) {
+        return 0;
+    }
+    if (term <= 1 || has_known_leader || seam->options.read_wall_ms == NULL) {
+        return 0;
+    }
+    seconds = seam->options.read_wall_ms(seam->options.data) / 1000;
+    if (seconds <= TERM_EPOCH_S + term || seconds - TERM_EPOCH_S > INT32_MAX) {
+        return 0;
+    }
+    return seconds - TERM_EPOCH_S - (term + 1);
+}
+
+void seam_note_terms(struct seam *seam, uint64_t index)
+{
+    for (uint64_t next = seam->delivered + 1; next <= index; next++) {
+        terms_note(&seam->terms, next, seam_term_of(seam, next));
+    }
+}
+
+const struct terms *seam_terms(const struct seam *seam)
+{
+    return &seam->terms;
+}
 
 /* 0 stands for an unknown term. */
 static struct seam_entry later(struct seam_entry a, struct seam_entry b)
@@ -42,6 +78,14 @@ struct seam_entry seam_settled(struct seam *seam)
  * that were never committed. */
 static uint64_t committed_term(struct seam *seam, struct seam_entry settled, uint64_t index)
 {
+    uint64_t noted = index < seam->raft.trail.snapshot.index ? terms_find(&seam->terms, index) : 0;
+
+    if (MUTATION(rule25_old_terms_forgotten)) {
+        noted = 0;
+    }
+    if (noted != 0) {
+        return noted;
+    }
     if (MUTATION(rule25_uncommitted_entries_judged)) {
         return seam_term_of(seam, index);
     }

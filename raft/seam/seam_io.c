@@ -96,6 +96,7 @@ static int begin_term(struct seam *seam, raft_term *term, raft_id *voted_for)
     if (MUTATION(rule10_sole_voter_keeps_term)) {
         return 0;
     }
+    *term += seam_terms_to_skip(seam, *term);
     rv = seam->original.set_term(seam->io, *term + 1);
     if (rv != 0) {
         error_set(seam->start_error, STATUS_IO, "could not store the term: %s", seam->io->errmsg);
@@ -151,6 +152,12 @@ static int on_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
             loaded_release(*snapshot, *entries, *n_entries);
             return rv;
         }
+    }
+    /* The stored table may end before the checkpoint, or reach beyond this log. */
+    if (*snapshot == NULL) {
+        seam->terms.n = 0;
+    } else {
+        terms_note(&seam->terms, snapshot_index, (*snapshot)->term);
     }
     seam->next_index = end + 1;
     seam->start_index = end;

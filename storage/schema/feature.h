@@ -97,6 +97,7 @@
  * Level 7 brought:
  *
  * - log entries carry their own index (entry.h)
+ * - the file raft/terms has the terms of entries that have left the log (raft/node/terms_file.h)
  *
  * Levels 1 to 6 are released and never change. */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
@@ -278,6 +279,9 @@
 
 /* Log entries carry their own index. */
 #define FEATURE_LEVEL_ENTRY_INDEX 7U
+
+/* Nodes write the file raft/terms. */
+#define FEATURE_LEVEL_TERMS 7U
 
 /* What the programs of the first level take at most: limits.h has what the later ones take. */
 #define FEATURE_FIRST_ITEM_BYTES (1u << 20)

@@ -56,7 +56,9 @@ void checks_time(struct node *node, uint64_t index, uint64_t time_ms)
 
     SIM_EXPECT(cluster->sim, time_ms >= cluster->last_time_ms, "time goes back at index %" PRIu64,
                index);
-    SIM_EXPECT(cluster->sim, time_ms <= true_ms + cluster->clocks.ahead_ms + TIME_AHEAD_MS,
+    SIM_EXPECT(cluster->sim,
+               cluster->clocks.are_arbitrary ||
+                   time_ms <= true_ms + cluster->clocks.ahead_ms + TIME_AHEAD_MS,
                "the cluster's time is %" PRIu64 " ms ahead at index %" PRIu64, time_ms - true_ms,
                index);
     if (cluster->last_time_ms != 0 &&
@@ -152,21 +154,19 @@ void checks_state(struct node *node, uint64_t index, const uint64_t hash[2])
 static void check_single_leader(struct node *node, uint64_t term)
 {
     struct cluster *cluster = node->cluster;
+    size_t n = cluster->n_terms;
 
-    if (term >= cluster->n_terms) {
-        size_t n = (size_t)term * 2 + 64;
-
-        cluster->leaders = memory_resize(cluster->leaders, n * sizeof *cluster->leaders);
-        memset(cluster->leaders + cluster->n_terms, 0,
-               (n - cluster->n_terms) * sizeof *cluster->leaders);
-        cluster->n_terms = n;
+    while (n > 0 && cluster->leaders[n - 1].term != term) {
+        n--;
     }
-    if (cluster->leaders[term] == 0) {
-        cluster->leaders[term] = node->id;
+    if (n == 0) {
+        n = ++cluster->n_terms;
+        cluster->leaders = memory_resize(cluster->leaders, n * sizeof *cluster->leaders);
+        cluster->leaders[n - 1] = (struct term_leader){.term = term, .id = node->id};
         cluster->counts.elections++;
         sim_trace(cluster->sim, "node %u leads term %" PRIu64, node->number, term);
     }
-    SIM_EXPECT(cluster->sim, cluster->leaders[term] == node->id || cluster->has_forked,
+    SIM_EXPECT(cluster->sim, cluster->leaders[n - 1].id == node->id || cluster->has_forked,
                "two nodes lead term %" PRIu64, term);
 }
 
@@ -178,6 +178,8 @@ void checks_view(struct node *node, const struct seam_view *view)
                "node %u: committed goes back from %" PRIu64 " to %" PRIu64, node->number,
                node->commit_index, view->commit_index);
     node->commit_index = view->commit_index;
+    SIM_EXPECT(cluster->sim, view->state == SEAM_UNAVAILABLE || view->term == node->disk.term,
+               "node %u is in term %" PRIu64 ", which it has not stored", node->number, view->term);
     if (view->state == SEAM_LEADER && view->term != node->led_term) {
         node->elected_ms = sim_now_ms(cluster->sim);
     }

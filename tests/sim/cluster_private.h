@@ -89,6 +89,7 @@ struct directory {
     enum set_aside_stage stage;
     enum data_part aside_part;
     uint64_t replaced_ms;
+    struct terms terms; /* The file raft/terms. */
     /* For the checks. */
     uint64_t aside_index; /* A replacement must reach it; 0: there is nothing to lose. */
     uint64_t lost_term;
@@ -151,6 +152,12 @@ struct clocks {
     uint64_t ahead_ms;    /* A majority of the clocks is, or was, so far ahead. */
     bool has_consent;     /* To one step of any length. */
     bool must_not_lag;
+    bool are_arbitrary; /* All may be wrong, so cluster time is not compared with true time. */
+};
+
+struct term_leader {
+    uint64_t term;
+    uint64_t id;
 };
 
 struct cluster {
@@ -198,7 +205,7 @@ struct cluster {
     size_t n_slots;
     struct model model;
     struct histories histories;
-    uint64_t *leaders; /* Their ids, by term; 0: nobody. */
+    struct term_leader *leaders;
     size_t n_terms;
     struct cluster_counts counts;
     struct meter meter;

@@ -50,6 +50,10 @@ void damage_save_notes(struct node *node)
     if (sim_now_ms(node->cluster->sim) % SAVE_MS < TICK_MS) {
         condition_sightings(agreement_condition(node->agreement), &node->notes.sightings);
     }
+    if (node->notes.level >= FEATURE_LEVEL_TERMS &&
+        terms_newest(seam_terms(node->seam)) != terms_newest(&node->directory.terms)) {
+        node->directory.terms = *seam_terms(node->seam);
+    }
 }
 
 static void drop_copy(struct node *node)

@@ -5,9 +5,12 @@
 #include "tests/sim/damage.h"
 #include "tests/sim/repairs.h"
 
-#define ELECTION_MS 1500U
-#define STALLED_MS  60000U
-#define HEALED_MS   20000U
+#define ELECTION_MS      1500U
+#define STALLED_MS       60000U
+#define HEALED_MS        20000U
+#define STOPPED_MS       5000U
+#define SHORT_HISTORY_MS 3000U
+#define LONG_HISTORY_MS  20000U
 
 #define EXPECT(fact, text) SIM_EXPECT(cluster->sim, fact, "%s", text)
 
@@ -16,6 +19,7 @@ struct roles {
     unsigned a;
     unsigned b;
     unsigned c;
+    unsigned n_elections; /* For the cases that run with and without some. */
 };
 
 struct cluster_options repair_cases_options(unsigned n_nodes, bool has_checkpoints)
@@ -235,16 +239,21 @@ static void uncommitted_entries_are_no_history(struct cluster *cluster, struct r
     expect_all_whole(cluster);
 }
 
+static void elect(struct cluster *cluster, struct roles r, unsigned n_elections)
+{
+    for (unsigned i = 0; i < n_elections; i++) {
+        (void)cluster_hand_over(cluster, i % 2 == 0 ? r.b : r.a); /* Most of them succeed. */
+        cluster_run(cluster, 500);
+    }
+}
+
 /* b and c return to their copies; a is the only node with what came after. */
 static void revert_two(struct cluster *cluster, struct roles r, unsigned n_elections)
 {
     damage_take_copy(cluster, r.b);
     damage_take_copy(cluster, r.c);
     cluster_run(cluster, ELECTION_MS);
-    for (unsigned i = 0; i < n_elections; i++) {
-        (void)cluster_hand_over(cluster, i % 2 == 0 ? r.b : r.a); /* Most of them succeed. */
-        cluster_run(cluster, 500);
-    }
+    elect(cluster, r, n_elections);
     repairs_revert_majority(cluster, 1U << r.b | 1U << r.c);
     cluster_restart(cluster, r.b);
     cluster_restart(cluster, r.c);
@@ -278,16 +287,125 @@ static void the_minority_stops_and_leaves_no_doubt(struct cluster *cluster, stru
            "the majority stops");
 }
 
+/* --- Forks in which both histories begin with a cold start --- */
+
+static void start_majority(struct cluster *cluster, struct roles r, unsigned stopped_ms)
+{
+    cluster_crash(cluster, r.b);
+    cluster_crash(cluster, r.c);
+    cluster_run(cluster, stopped_ms);
+    cluster_restart(cluster, r.b);
+    cluster_restart(cluster, r.c);
+}
+
+/* The stopped cluster is copied, and runs for @third_ms. Then b and c return to their copies, and
+ * run for @majority_ms. Afterwards no client writes. */
+static void fork_cold(struct cluster *cluster, struct roles r, unsigned third_ms,
+                      unsigned majority_ms)
+{
+    for (unsigned i = 0; i < cluster_size(cluster); i++) {
+        cluster_crash(cluster, i);
+        damage_take_copy(cluster, i);
+    }
+    start_majority(cluster, r, STOPPED_MS);
+    cluster_restart(cluster, r.a);
+    cluster_run(cluster, third_ms);
+    elect(cluster, r, r.n_elections);
+    repairs_revert_majority(cluster, 1U << r.b | 1U << r.c);
+    start_majority(cluster, r, STOPPED_MS);
+    cluster_run(cluster, majority_ms);
+    cluster_quiet(cluster, true);
+    cluster_run(cluster, ELECTION_MS);
+}
+
+static void expect_both_histories_kept(struct cluster *cluster, struct roles r)
+{
+    const uint64_t end = repairs_log_end(cluster, r.a);
+    const uint64_t transfers = cluster->counts.transfers;
+
+    repairs_expect_kept(cluster, r.b);
+    repairs_expect_kept(cluster, r.c);
+    cluster_restart(cluster, r.a);
+    cluster_run(cluster, 5000);
+    EXPECT(repairs_has_diverged(cluster, r.a), "the node with the other history runs on");
+    EXPECT(repairs_log_end(cluster, r.a) == end, "the log with the other history has changed");
+    EXPECT(cluster->counts.transfers == transfers, "a state is replaced by another history's");
+    EXPECT(cluster_leader(cluster) >= 0, "the majority stops");
+}
+
+static void expect_cut_beyond(struct cluster *cluster, unsigned longer, unsigned shorter)
+{
+    EXPECT(cluster->nodes[longer].disk.start > repairs_log_end(cluster, shorter),
+           "the case has not cut the longer log far enough");
+}
+
+static void the_third_history_is_longer(struct cluster *cluster, struct roles r)
+{
+    fork_cold(cluster, r, LONG_HISTORY_MS, SHORT_HISTORY_MS);
+    expect_both_histories_kept(cluster, r);
+}
+
+static void the_third_history_is_shorter(struct cluster *cluster, struct roles r)
+{
+    fork_cold(cluster, r, SHORT_HISTORY_MS, LONG_HISTORY_MS);
+    expect_both_histories_kept(cluster, r);
+}
+
+static void the_third_log_is_cut(struct cluster *cluster, struct roles r)
+{
+    fork_cold(cluster, r, LONG_HISTORY_MS, SHORT_HISTORY_MS);
+    expect_cut_beyond(cluster, r.a, r.b);
+    expect_both_histories_kept(cluster, r);
+}
+
+static void the_majority_s_logs_are_cut(struct cluster *cluster, struct roles r)
+{
+    fork_cold(cluster, r, SHORT_HISTORY_MS, LONG_HISTORY_MS);
+    expect_cut_beyond(cluster, r.b, r.a);
+    expect_both_histories_kept(cluster, r);
+}
+
+static void the_majority_restarts_after_the_cut(struct cluster *cluster, struct roles r)
+{
+    fork_cold(cluster, r, SHORT_HISTORY_MS, LONG_HISTORY_MS);
+    expect_cut_beyond(cluster, r.b, r.a);
+    start_majority(cluster, r, STOPPED_MS);
+    cluster_run(cluster, ELECTION_MS);
+    expect_both_histories_kept(cluster, r);
+}
+
+/* That is more terms than the others remember. */
+static void a_healthy_node_returns_after_300_terms(struct cluster *cluster, struct roles r)
+{
+    const uint64_t elections = cluster->counts.elections + 300;
+
+    cluster_crash(cluster, r.c);
+    for (unsigned i = 0; i < 1000 && cluster->counts.elections < elections; i++) {
+        (void)cluster_hand_over(cluster, cluster_leader(cluster) == (int)r.a ? r.b : r.a);
+        cluster_run(cluster, 100);
+    }
+    EXPECT(cluster->counts.elections >= elections, "too few handovers have succeeded");
+    expect_cut_beyond(cluster, r.a, r.c);
+    cluster_restart(cluster, r.c);
+    expect_all_whole(cluster);
+    EXPECT(cluster->counts.transfers > 0 && !cluster_needs_state(cluster, r.c), "it gets no state");
+}
+
 static const struct {
     const char *name;
     void (*run)(struct cluster *cluster, struct roles r);
     unsigned n_nodes;
     bool has_checkpoints;
+    unsigned n_elections;
 } cases[REPAIR_CASES] = {
-#define CASE(name, n_nodes, has_checkpoints)                                                       \
+#define CASE_WITH(function, nodes, checkpoints, elections)                                         \
     {                                                                                              \
-#name, name, n_nodes, has_checkpoints                                                      \
+        .name = #function, .run = (function), .n_nodes = (nodes),                                  \
+        .has_checkpoints = (checkpoints), .n_elections = (elections)                               \
     }
+#define CASE(function, nodes, checkpoints) CASE_WITH(function, nodes, checkpoints, 0)
+#define FORK_CASES(function, checkpoints)                                                          \
+    CASE(function, 3, checkpoints), CASE_WITH(function, 3, checkpoints, 4)
     CASE(a_voter_in_doubt_waits_for_the_other_copy, 3, false),
     CASE(a_voter_under_repair_is_absent, 3, false),
     CASE(doubt_lasts_until_the_log_is_stored, 3, false),
@@ -302,6 +420,12 @@ static const struct {
     CASE(uncommitted_entries_are_no_history, 5, true),
     CASE(entries_of_another_history_are_dropped, 3, false),
     CASE(the_minority_stops_and_leaves_no_doubt, 3, false),
+    FORK_CASES(the_third_history_is_longer, false),
+    FORK_CASES(the_third_history_is_shorter, false),
+    FORK_CASES(the_third_log_is_cut, true),
+    FORK_CASES(the_majority_s_logs_are_cut, true),
+    FORK_CASES(the_majority_restarts_after_the_cut, true),
+    CASE(a_healthy_node_returns_after_300_terms, 3, true),
 };
 
 bool repair_cases_run(struct run *run, uint64_t number)
@@ -323,7 +447,10 @@ bool repair_cases_run(struct run *run, uint64_t number)
     if (leader >= 0) {
         const unsigned a = (unsigned)leader;
 
-        cases[i].run(cluster, (struct roles){.a = a, .b = (a + 1) % n, .c = (a + 2) % n});
+        cases[i].run(cluster, (struct roles){.a = a,
+                                             .b = (a + 1) % n,
+                                             .c = (a + 2) % n,
+                                             .n_elections = cases[i].n_elections});
     }
     cluster_quiet(cluster, true);
     cluster_run(cluster, 2000);

@@ -4,7 +4,7 @@
 
 #include "tests/sim/run.h"
 
-#define REPAIR_CASES 14U
+#define REPAIR_CASES 25U
 
 struct cluster_options repair_cases_options(unsigned n_nodes, bool has_checkpoints);
 

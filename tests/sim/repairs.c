@@ -69,6 +69,7 @@ static void set_log_aside(struct node *node)
     memcpy(node->notes.voters.ids, node->cluster->founder_ids, sizeof node->cluster->founder_ids);
     node->executor.durable.stored = 0;
     node->directory.kept_index = 0;
+    node->directory.terms.n = 0;
     sim_disk_close(&node->disk);
     sim_disk_init(&node->disk);
     node->disk.term = kept.term;
@@ -319,6 +320,15 @@ static uint64_t hash_entry(const struct node *node, uint64_t index)
     return XXH3_64bits_withSeed(entry->bytes.data, entry->bytes.size, entry->term) | 1;
 }
 
+void repairs_expect_kept(struct cluster *cluster, unsigned number)
+{
+    struct node *node = &cluster->nodes[number];
+
+    node->directory.kept_hash = hash_entry(node, node->executor.durable.applied);
+    node->directory.kept_index =
+        node->directory.kept_hash == 0 ? 0 : node->executor.durable.applied;
+}
+
 void repairs_revert_majority(struct cluster *cluster, unsigned mask)
 {
     cluster->has_forked = true;
@@ -329,9 +339,7 @@ void repairs_revert_majority(struct cluster *cluster, unsigned mask)
         if ((mask >> i & 1) != 0) {
             damage_revert(cluster, i);
         } else if (node->directory.kept_index == 0) {
-            node->directory.kept_hash = hash_entry(node, node->executor.durable.applied);
-            node->directory.kept_index =
-                node->directory.kept_hash == 0 ? 0 : node->executor.durable.applied;
+            repairs_expect_kept(cluster, i);
         }
     }
 }

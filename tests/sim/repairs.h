@@ -26,6 +26,8 @@ void repairs_hold_snapshots(struct cluster *cluster, unsigned node, bool holds);
  * histories, so the checks that assume one are off. The others must keep what they have executed.
  */
 void repairs_revert_majority(struct cluster *cluster, unsigned mask);
+/* At the end, the log of @node must still have the entry that it has executed last. */
+void repairs_expect_kept(struct cluster *cluster, unsigned node);
 
 /* It has exited with status 3. */
 bool repairs_has_stopped(const struct cluster *cluster, unsigned node);

@@ -4,6 +4,7 @@
 
 #include "raft/repair/doubt.h"
 #include "storage/schema/feature.h"
+#include "tests/sim/cluster_private.h"
 #include "tests/sim/damage.h"
 #include "tests/sim/distance.h"
 #include "tests/sim/pairs.h"
@@ -298,6 +299,25 @@ static bool run_random(struct run *run)
     return run->failed_ms == 0;
 }
 
+/* All nodes stop, and start with clocks that are right, or wrong by seconds or by centuries. */
+static void start_cold(struct run *run, struct sim *sim, struct cluster *cluster)
+{
+    static const int64_t errors_s[] = {0, 3, -3, 86400, -86400, 31536000, -1700000000, 5600000000};
+
+    for (unsigned i = 0; i < cluster_size(cluster); i++) {
+        cluster_crash(cluster, i);
+    }
+    run_on(sim, cluster, run->until_ms, 200);
+    cluster->clocks.are_arbitrary = true;
+    for (unsigned i = 0; i < cluster_size(cluster); i++) {
+        const unsigned choice = sim_between(sim, 0, sizeof errors_s / sizeof *errors_s - 1);
+
+        cluster_jump_clock(cluster, i, errors_s[choice] * 1000);
+        cluster_restart(cluster, i);
+    }
+    run_on(sim, cluster, run->until_ms, SETTLE_MS);
+}
+
 /* Every node checks at each tick that it sees no other history (repairs.c). */
 static bool run_false_alarm(struct run *run)
 {
@@ -324,6 +344,8 @@ static bool run_false_alarm(struct run *run)
     cluster = cluster_open(sim, &options);
     faults_schedule(&faults, sim, cluster);
     run_on(sim, cluster, run->until_ms, SHORT_FAULTS_MS + PROGRESS_MS);
+    start_cold(run, sim, cluster);
+    start_cold(run, sim, cluster);
     run->n_faults = faults.n;
     run_finish(run, sim, cluster);
     return run->failed_ms == 0;

@@ -457,6 +457,9 @@ static int on_recover(struct raft_io *io, const struct raft_configuration *confi
 
 static int on_set_term(struct raft_io *io, raft_term term)
 {
+    if (of(io)->fails_term) {
+        return RAFT_IOERR;
+    }
     of(io)->disk->term = term;
     of(io)->disk->vote = 0;
     return 0;

@@ -54,6 +54,7 @@ struct sim_io {
     unsigned slow_ms;              /* Added to each write. */
     uint64_t state_index;          /* Of the state that this life began with. */
     bool fail_next;                /* The next write of entries fails, and all behind it. */
+    bool fails_term;               /* The term cannot be stored. */
     bool holds_checkpoints;        /* They are never finished, and nobody is told. */
     unsigned tick_ms;
     raft_io_tick_cb tick;
