@@ -63,6 +63,7 @@
     X(rule10_sole_voter_keeps_term)                                                                \
     X(rule10_standby_never_votes)                                                                  \
     X(rule11_index_too_high)                                                                       \
+    X(rule12_voter_deposes_successor)                                                              \
     X(rule16_barrier_not_awaited)                                                                  \
     X(rule16_majority_not_asked)                                                                   \
     X(rule16_other_terms_counted)                                                                  \

@@ -369,13 +369,21 @@ void agreement_peer_down(struct agreement *agreement, uint64_t peer_id, uint64_t
     drafts_peer_lost(&agreement->drafts, peer_id);
 }
 
+static void continue_succession(struct agreement *agreement)
+{
+    if (succession_tick(&agreement->succession, agreement->seam, &agreement->view,
+                        agreement->now_ms)) {
+        agreement_observe(agreement);
+    }
+}
+
 void agreement_peer_absent(struct agreement *agreement, uint64_t peer_id, uint64_t now_ms)
 {
     agreement->now_ms = now_ms;
     agreement_observe(agreement);
     if (!agreement->is_closing && succession_begin(&agreement->succession, &agreement->roster,
                                                    &agreement->view, peer_id, now_ms)) {
-        succession_tick(&agreement->succession, agreement->seam, &agreement->view, now_ms);
+        continue_succession(agreement);
     }
 }
 
@@ -424,6 +432,7 @@ void agreement_flush(struct agreement *agreement, uint64_t now_ms)
     seam_set_backlog(agreement->seam,
                      agreement->options.executor_queued_bytes(agreement->options.data));
     agreement_observe(agreement);
+    continue_succession(agreement);
     expire(agreement);
     agreement_flush_time(agreement);
     if (agreement->view.state == SEAM_LEADER) {

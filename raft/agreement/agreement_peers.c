@@ -241,8 +241,8 @@ void agreement_probe(struct agreement *agreement, uint64_t id)
     frame.read.term = agreement->view.term;
     frame.read.round =
         round_trip_probe(&peer->round_trip, agreement->options.boot, agreement->now_ms);
-    if (agreement_send(agreement, id, &frame) && peer->round_trip.ms > ROUND_TRIP_NEAR_MS &&
-        peer->role == NODE_ROLE_VOTER && agreement->roster.own_role == NODE_ROLE_VOTER) {
+    if (agreement_send(agreement, id, &frame) && peer->role == NODE_ROLE_VOTER &&
+        agreement->roster.own_role == NODE_ROLE_VOTER) {
         seam_keep_connected(agreement->seam, id);
     }
 }

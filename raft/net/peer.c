@@ -129,6 +129,12 @@ static void retry_later(struct member *member, unsigned base_ms)
     member->retry_at_ms = uv_now(peers->loop) + base_ms + (peers->random >> 33) % base_ms;
 }
 
+static void retry_now(struct member *member)
+{
+    member->retry_at_ms = 0;
+    CHECK(uv_timer_start(&member->peers->timer, on_tick, 0, TICK_MS) == 0);
+}
+
 static void on_frame_out(void *data, struct channel *channel, const struct frame *frame)
 {
     (void)data; /* Members send on the connection that they made; nothing is meant to come here. */
@@ -146,8 +152,8 @@ static void on_broken_out(void *data, struct channel *channel, const struct erro
     channel_close(channel);
     member->out = NULL;
     if (uv_now(peers->loop) - member->up_ms >= LASTING_MS) {
-        member->retry_at_ms = 0;
-        CHECK(uv_timer_start(&peers->timer, on_tick, 0, TICK_MS) == 0);
+        member->may_be_exiting = true;
+        retry_now(member);
     } else {
         retry_later(member, RETRY_MS);
     }
@@ -173,10 +179,12 @@ static void on_dialled(void *data, struct channel *channel, const struct frame_h
 {
     struct member *member = data;
     struct peers *peers = member->peers;
+    const bool may_be_exiting = member->may_be_exiting;
     bool is_refused;
     bool is_known;
 
     member->dial = NULL;
+    member->may_be_exiting = false;
     if (channel != NULL && is_expected(member, welcome)) {
         log_info("peer", "connected peer=%s version=%.*s encrypted=%s", MEMBER_NAME(member->id),
                  (int)welcome->version.size, (const char *)welcome->version.data,
@@ -208,6 +216,10 @@ static void on_dialled(void *data, struct channel *channel, const struct frame_h
     if (channel == NULL && error->status == STATUS_ABSENT && !member->is_suggested &&
         peers->options.on_absent != NULL) {
         peers->options.on_absent(peers->options.data, member->id);
+    }
+    if (channel == NULL && error->status != STATUS_ABSENT && may_be_exiting) {
+        retry_now(member);
+        return;
     }
     if (channel == NULL && error->status == STATUS_EXISTS) {
         /* Usual while a new node executes the old entries that name its predecessor. */

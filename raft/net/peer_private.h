@@ -18,6 +18,9 @@ struct member {
     /* The latest connection that the member made for libraft. */
     struct arrivals raft_in;
     uint64_t retry_at_ms;
+    /* The connection has just ended. An exiting process may close its listener last, which resets
+     * the next dial instead of refusing it. So that dial is repeated once, immediately. */
+    bool may_be_exiting;
     /* It has connected to this node since this node last dialled. So it runs and knows this node,
      * and a pause after a failure or refusal is no longer needed. */
     bool has_called;

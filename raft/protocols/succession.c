@@ -13,7 +13,8 @@ static uint64_t next_ms(const struct roster *roster)
 }
 
 /* How many voters come before this node? False: too few are there to elect anybody. */
-static bool find_place_in_line(struct roster *roster, uint64_t leader_id, unsigned *place)
+static bool find_place_in_line(struct roster *roster, uint64_t leader_id, unsigned *place,
+                               bool *is_needed)
 {
     unsigned n_voters = 1;
     unsigned n_there = 1;
@@ -30,7 +31,17 @@ static bool find_place_in_line(struct roster *roster, uint64_t leader_id, unsign
             *place += is_there && peer->id < roster->self;
         }
     }
+    *is_needed = n_there == n_voters / 2 + 1;
     return n_there > n_voters / 2;
+}
+
+/* The first candidate's request can arrive before this node notices that the leader is gone. A
+ * successor never skips terms (rule 26), so any later term belongs to another election. */
+static bool was_leader(const struct succession *succession, const struct seam_view *view,
+                       uint64_t peer)
+{
+    return view->leader_id == peer || (view->leader_id == 0 && succession->last_leader == peer &&
+                                       view->term == succession->last_term + 1);
 }
 
 bool succession_begin(struct succession *succession, struct roster *roster,
@@ -39,8 +50,8 @@ bool succession_begin(struct succession *succession, struct roster *roster,
     unsigned place;
 
     if (roster->own_role != NODE_ROLE_VOTER || view->state != SEAM_FOLLOWER ||
-        view->leader_id != peer || succession->absent_leader == peer ||
-        !find_place_in_line(roster, peer, &place)) {
+        !was_leader(succession, view, peer) || succession->absent_leader == peer ||
+        !find_place_in_line(roster, peer, &place, &succession->is_needed)) {
         return false;
     }
     succession->absent_leader = peer;
@@ -49,14 +60,29 @@ bool succession_begin(struct succession *succession, struct roster *roster,
     return true;
 }
 
-void succession_tick(struct succession *succession, struct seam *seam, const struct seam_view *view,
+bool succession_tick(struct succession *succession, struct seam *seam, const struct seam_view *view,
                      uint64_t now_ms)
 {
-    if (view->heard_ms > succession->absent_ms + IN_FLIGHT_MS) {
+    /* The leader is unknown once a candidate has asked. If this node has refused, and its vote is
+     * needed, that candidate has lost. If it has voted, seam_stand() refuses. */
+    const bool is_due =
+        now_ms >= succession->stand_ms || (view->leader_id == 0 && succession->is_needed);
+    enum status status;
+
+    if (view->leader_id != 0) {
+        succession->last_leader = view->leader_id;
+        succession->last_term = view->term;
+    }
+    if (view->heard_ms > succession->absent_ms + IN_FLIGHT_MS ||
+        succession->last_leader != succession->absent_leader) {
         succession->absent_leader = 0;
     }
-    if (succession->absent_leader != 0 && now_ms >= succession->stand_ms &&
-        seam_stand(seam, succession->absent_leader) != STATUS_BUSY) {
+    if (succession->absent_leader == 0 || !is_due) {
+        return false;
+    }
+    status = seam_stand(seam, succession->absent_leader);
+    if (status != STATUS_BUSY) {
         succession->absent_leader = 0;
     }
+    return status == STATUS_OK;
 }

@@ -79,7 +79,8 @@ void seam_set_election_timeout(struct seam *seam, unsigned timeout_ms)
 }
 
 /* libraft connects when it first sends, which takes two round trips, and followers send nothing to
- * each other. Every node ignores a response of term 0. */
+ * each other. It also loses its first message to a node that has restarted, which could be a vote.
+ * Every node ignores a response of term 0. */
 void seam_keep_connected(struct seam *seam, uint64_t id)
 {
     const struct raft_server *server = seam_server(seam, id);

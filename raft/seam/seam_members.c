@@ -97,6 +97,15 @@ void seam_continue_transfer(struct seam *seam)
     seam->successor = 0;
 }
 
+/* libraft keeps its old leader in a newer term, until it hears from the next one. */
+static bool has_voted_for_successor(const struct seam *seam)
+{
+    if (MUTATION(rule12_voter_deposes_successor)) {
+        return false;
+    }
+    return seam->heard_term != seam->raft.current_term && seam->raft.voted_for != 0;
+}
+
 /* libraft does so when the leader hands over, so it is told that this one did. */
 enum status seam_stand(struct seam *seam, uint64_t leader_id)
 {
@@ -112,7 +121,7 @@ enum status seam_stand(struct seam *seam, uint64_t leader_id)
     };
 
     if (seam->failed || raft->state != RAFT_FOLLOWER ||
-        raft->follower_state.current_leader.id != leader_id) {
+        raft->follower_state.current_leader.id != leader_id || has_voted_for_successor(seam)) {
         return STATUS_NO_LEADER;
     }
     message.server_address = raft->follower_state.current_leader.address;

@@ -391,6 +391,27 @@ static void a_healthy_node_returns_after_300_terms(struct cluster *cluster, stru
     EXPECT(cluster->counts.transfers > 0 && !cluster_needs_state(cluster, r.c), "it gets no state");
 }
 
+/* --- Succession --- */
+
+/* The term and the vote are written on the loop, so a slow disk pauses the candidate. The other
+ * voter's turn comes meanwhile. */
+static void a_slow_election_begins_one_term(struct cluster *cluster, struct roles r)
+{
+    const unsigned first = cluster->nodes[r.b].id < cluster->nodes[r.c].id ? r.b : r.c;
+    const uint64_t term = cluster_term(cluster, r.a);
+
+    cluster_quiet(cluster, true); /* The logs become equal. */
+    cluster_run(cluster, ELECTION_MS);
+    cluster_crash(cluster, r.a);
+    for (unsigned ms = 0; ms < ELECTION_MS && cluster_term(cluster, first) == term; ms++) {
+        cluster_run(cluster, 1);
+    }
+    cluster_pause(cluster, first, 80);
+    cluster_run(cluster, ELECTION_MS);
+    EXPECT(cluster_leader(cluster) == (int)first && cluster_term(cluster, first) == term + 1,
+           "a voter deposes the leader that it has elected");
+}
+
 static const struct {
     const char *name;
     void (*run)(struct cluster *cluster, struct roles r);
@@ -426,6 +447,7 @@ static const struct {
     FORK_CASES(the_majority_s_logs_are_cut, true),
     FORK_CASES(the_majority_restarts_after_the_cut, true),
     CASE(a_healthy_node_returns_after_300_terms, 3, true),
+    CASE(a_slow_election_begins_one_term, 3, false),
 };
 
 bool repair_cases_run(struct run *run, uint64_t number)

@@ -1,10 +1,10 @@
-/* Scripted runs, one for each rule of doubt, repair and forks that random faults rarely reach. */
+/* Scripted runs, one for each rule of doubt, repair, forks and succession that random faults rarely reach. */
 #ifndef HOLDFAST_TESTS_SIM_REPAIR_CASES_H
 #define HOLDFAST_TESTS_SIM_REPAIR_CASES_H
 
 #include "tests/sim/run.h"
 
-#define REPAIR_CASES 25U
+#define REPAIR_CASES 26U
 
 struct cluster_options repair_cases_options(unsigned n_nodes, bool has_checkpoints);
 

@@ -88,27 +88,26 @@ static void writes_go_on_soon_after_the_leader_died(void **state)
     sim_fixture_close(&f);
 }
 
-/* Most of the time: the next in line may lack what the other one has, or store something. */
+/* Also if the next in line lacks what the other one has. */
 static void a_leader_whose_process_ended_is_replaced_at_once(void **state)
 {
     struct sim_fixture f = sim_fixture_open(3, MANY_BYTES);
     unsigned leader = sim_fixture_run_to_leader(&f, 0, 2000);
-    unsigned soon = 0;
 
     (void)state;
+    cluster_calm(f.cluster);
     cluster_run(f.cluster, 500);
-    for (int i = 0; i < 20; i++) {
+    for (int i = 0; i < 40; i++) {
         uint64_t term = cluster_term(f.cluster, leader);
         uint64_t died_ms = sim_now_ms(f.sim);
 
         cluster_crash(f.cluster, leader);
         (void)sim_fixture_run_to_leader(&f, term, FAILOVER_MS);
-        soon += sim_now_ms(f.sim) - died_ms <= 100;
+        assert_in_range(sim_now_ms(f.sim) - died_ms, 0, 40);
         cluster_restart(f.cluster, leader);
         cluster_run(f.cluster, 1000);
         leader = sim_fixture_run_to_leader(&f, 0, FAILOVER_MS);
     }
-    assert_true(soon >= 15);
     sim_fixture_close(&f);
 }
 

@@ -6,6 +6,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -158,6 +159,64 @@ static void a_lost_connection_is_made_again(void **state)
         uv_run(&f->loop, UV_RUN_ONCE);
     }
     assert_int_equal(f->nodes[1].last_round, 7);
+}
+
+static int dying_listener;
+
+static bool has_reset_a_dial(struct peer_fixture *f)
+{
+    const struct linger reset = {.l_onoff = 1};
+    const int fd = accept4(dying_listener, NULL, NULL, SOCK_CLOEXEC);
+
+    (void)f;
+    if (fd >= 0) {
+        assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset), 0);
+        assert_int_equal(close(fd), 0);
+    }
+    return fd >= 0;
+}
+
+static bool has_dialled_again(struct peer_fixture *f)
+{
+    return uv_is_active((uv_handle_t *)&f->nodes[0].peers->timer);
+}
+
+static bool has_noticed_the_reset(struct peer_fixture *f)
+{
+    return peer_find(f->nodes[0].peers, 2)->dial == NULL || has_dialled_again(f);
+}
+
+/* An exiting process closes its connections first, and its listener last. */
+static void a_reset_dial_is_repeated_at_once(void **state)
+{
+    struct peer_fixture *f = *state;
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    socklen_t size = sizeof address;
+    struct member *member;
+
+    peer_meet(f);
+    peer_run_until(f, peer_both_up);
+    dying_listener = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    assert_int_equal(bind(dying_listener, (struct sockaddr *)&address, size), 0);
+    assert_int_equal(listen(dying_listener, 1), 0);
+    assert_int_equal(getsockname(dying_listener, (struct sockaddr *)&address, &size), 0);
+    (void)snprintf(f->nodes[1].address, sizeof f->nodes[1].address, "127.0.0.1:%u",
+                   ntohs(address.sin_port));
+    f->nodes[0].looks_up = "127.0.0.1";
+    member = peer_find(f->nodes[0].peers, 2);
+    member->up_ms = 0; /* The connection has lasted. */
+    peer_close_node(&f->nodes[1]);
+
+    for (unsigned attempt = 0; attempt < 2; attempt++) {
+        peer_run_until(f, has_reset_a_dial);
+        assert_int_equal(uv_timer_stop(&f->nodes[0].peers->timer), 0); /* No pause ends now. */
+        peer_run_until(f, has_noticed_the_reset);
+        assert_int_equal(has_dialled_again(f), attempt == 0);
+        assert_int_equal(f->nodes[0].absences, 0);
+    }
+    assert_int_equal(close(dying_listener), 0);
+    assert_int_equal(uv_timer_again(&f->nodes[0].peers->timer), 0);
+    peer_run_until(f, second_is_absent);
 }
 
 static bool was_reset(struct peer_fixture *f)
@@ -534,6 +593,7 @@ int main(void)
         TEST(a_control_connection_takes_frames_of_each_control_type),
         TEST(without_a_connection_a_frame_is_lost),
         TEST(a_lost_connection_is_made_again),
+        TEST(a_reset_dial_is_repeated_at_once),
         TEST(a_peer_that_does_not_read_is_reset),
         TEST(a_frame_that_is_too_large_ends_only_its_connection),
         TEST(who_is_not_meant_is_refused),
