@@ -153,8 +153,9 @@ enum status encryption_make_authority(const struct options *options, struct erro
     if (status != STATUS_OK || address_is_loopback((const struct sockaddr *)&socket)) {
         return status;
     }
-    if (mkdir(options->data_directory, S_IRWXU) != 0 && errno != EEXIST) {
-        return files_error("create", options->data_directory, error);
+    status = files_make_directory(options->data_directory, error);
+    if (status != STATUS_OK) {
+        return status;
     }
     authority = authority_new();
     status = authority_file_store(options->authority, authority, error);

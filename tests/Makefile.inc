@@ -127,6 +127,8 @@ suite_helpers += tests/lib/load/steady_client
 # A file system that loses what was not synced.
 EXTRA_PROGRAMS += tests/lib/faults/powercut_fs
 CLEANFILES += tests/lib/faults/powercut_fs
+tests_lib_faults_powercut_fs_SOURCES = \
+	tests/lib/faults/powercut_fs.c tests/lib/faults/synced_names.c tests/lib/faults/synced_names.h
 tests_lib_faults_powercut_fs_CFLAGS = $(AM_CFLAGS) $(FUSE_CFLAGS)
 tests_lib_faults_powercut_fs_LDADD = $(FUSE_LIBS)
 if HAVE_FUSE

@@ -190,6 +190,21 @@ enum status files_sync_parent(const char *path, struct error *error)
     return status;
 }
 
+enum status files_make_directory(const char *path, struct error *error)
+{
+    enum status status;
+
+    if (mkdir(path, S_IRWXU) != 0) {
+        return errno == EEXIST ? STATUS_OK : files_error("create directory", path, error);
+    }
+    status = files_sync_parent(path, error);
+    if (status == STATUS_OK || status == STATUS_PERMISSION) {
+        return STATUS_OK;
+    }
+    (void)rmdir(path); /* Otherwise the next attempt would not sync. The first error counts. */
+    return status;
+}
+
 static enum status swap(const char *from, const char *to, const char *old, struct error *error)
 {
     enum status status = files_remove_directory(old, error);

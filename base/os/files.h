@@ -54,6 +54,10 @@ MUST_USE enum status files_remove_directory(const char *path, struct error *erro
 /* Make durable what was made, renamed or removed beside @path. */
 MUST_USE enum status files_sync_parent(const char *path, struct error *error);
 
+/* Create a directory for this user alone, durably, unless it exists. A parent that may not be read
+ * cannot be synced, which is no error. */
+MUST_USE enum status files_make_directory(const char *path, struct error *error);
+
 /* Put @from in the place of @to, durably. What was there is in "@to.replaced" meanwhile, and
  * removed at the end. After a crash, files_repair(@to) has either the one or the other at @to. Both
  * are flat directories, beside each other. */

@@ -22,6 +22,7 @@
 #include "tests/lib/cluster/expect.h"
 #include "tests/lib/faults/faulty_disk.h"
 #include "tests/lib/faults/network.h"
+#include "tests/lib/load/writers.h"
 
 #define BLOCK       4096
 #define TORN_BLOCKS 64
@@ -208,6 +209,25 @@ static void names_and_lengths_last_but_not_their_data(void **state)
     assert_int_equal(block_at(f, "old", 0), 0);
 }
 
+static void a_disk_can_lose_the_names_that_were_not_synced(void **state)
+{
+    struct fixture *f = *state;
+
+    skip_if_missing();
+    assert_true(faulty_disk_lose_names(&f->disk));
+    assert_true(process_run(f->disk.log_path,
+                            "cd %s && mkdir kept && cd kept && echo 1 | tee a b c && rm c && "
+                            "sync a b . .. && mv a renamed && rm b && mkdir lost && "
+                            "echo 1 >lost/d && sync lost/d lost",
+                            f->mount_point));
+    for (unsigned i = 0; i < 2; i++) {
+        cut_and_restore(f, false);
+        assert_true(process_run(f->disk.log_path,
+                                "cd %s/kept && test \"$(echo * $(cat a b))\" = 'a b 1 1'",
+                                f->mount_point));
+    }
+}
+
 static void a_torn_cut_keeps_some_sectors(void **state)
 {
     struct fixture *f = *state;
@@ -364,6 +384,69 @@ static void what_was_acknowledged_survives_a_cut_of_all(void **state)
     close_machines(&machines);
 }
 
+/* Of 2 MiB. */
+static void write_ballast(struct cluster *cluster)
+{
+    static char value[1 << 19];
+    struct http_client client = cluster_client(&cluster->nodes[0]);
+    struct http_response response = {0};
+
+    (void)snprintf(value, sizeof value, "\"%*s\"", (int)sizeof value - 3, "");
+    for (unsigned i = 0; i < 4; i++) {
+        assert_int_equal(http_call_patiently(&client, &response, "PUT",
+                                             "/v1/namespaces/default/items/ballast", NULL, value),
+                         HTTP_ANSWERED);
+        assert_int_equal(response.status / 100, 2);
+    }
+    http_response_close(&response);
+    http_client_close(&client);
+}
+
+/* The nodes create their data directories, and take log checkpoints between the cuts. */
+static void writes_survive_disks_that_lose_names(void **state)
+{
+    static char mount_points[CLUSTER_NODES][CLUSTER_MAX_PATH];
+    static struct machines machines;
+    static struct writers writers;
+    struct cluster *cluster = &machines.cluster;
+    struct answer answer = {0};
+    struct http_client client;
+
+    (void)state;
+    skip_if_missing();
+    assert_true(cluster_open(cluster));
+    cluster->has_short_logs = true;
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        char *directory = cluster->nodes[i].data_directory;
+
+        memcpy(mount_points[i], directory, CLUSTER_MAX_PATH);
+        (void)snprintf(directory, CLUSTER_MAX_PATH, "%.150s/data", mount_points[i]);
+        assert_true(faulty_disk_open(&machines.disks[i], mount_points[i], i + 1));
+        assert_true(faulty_disk_lose_names(&machines.disks[i]));
+    }
+    assert_true(cluster_start(cluster));
+    client = cluster_client(&cluster->nodes[0]);
+    expect(&answer, &client, 201, "PUT", "/v1/namespaces/default/sessions/shared", NULL, "{}");
+    answer_close(&answer);
+    http_client_close(&client);
+    writers_start(&writers, cluster, test_seed());
+    for (unsigned round = 0; round < test_rounds(4, 30); round++) {
+        write_ballast(cluster);
+        assert_true(writers_wait_progress(&writers));
+        cut_all_power(&machines);
+        assert_true(cluster_start(cluster));
+    }
+    writers_stop(&writers);
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        const char *wrong = writers_verify(&writers, i);
+
+        assert_string_equal(wrong == NULL ? "" : wrong, "");
+        assert_false(cluster_log_has(&cluster->nodes[i], "damage"));
+    }
+    writers_close(&writers);
+    close_machines(&machines);
+}
+
 /* A node rewrites its identity until it knows all members. Without a sync, a cut destroys it. */
 static bool has_final_identity(void *data)
 {
@@ -425,9 +508,11 @@ int main(void)
         TEST(every_way_to_sync_keeps),
         TEST(maps_show_what_is_written),
         TEST(names_and_lengths_last_but_not_their_data),
+        TEST(a_disk_can_lose_the_names_that_were_not_synced),
         TEST(a_torn_cut_keeps_some_sectors),
         TEST(a_cut_that_is_asked_for_comes_with_the_next_sync),
         cmocka_unit_test(what_was_acknowledged_survives_a_cut_of_all),
+        cmocka_unit_test(writes_survive_disks_that_lose_names),
         cmocka_unit_test(daemons_that_do_not_sync_are_caught),
     };
 

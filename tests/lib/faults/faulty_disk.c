@@ -81,6 +81,14 @@ bool faulty_disk_open(struct faulty_disk *disk, const char *mount_point, uint64_
     return mkdir(disk->backing, 0700) == 0 && faulty_disk_restore(disk, seed) && map_counts(disk);
 }
 
+bool faulty_disk_lose_names(struct faulty_disk *disk)
+{
+    char path[FAULTY_DISK_MAX_PATH + 16];
+
+    (void)snprintf(path, sizeof path, "%s.names", disk->backing);
+    return mkdir(path, 0700) == 0;
+}
+
 void faulty_disk_cut(struct faulty_disk *disk, bool torn)
 {
     /* A signal that comes between two requests is seen at the next. */

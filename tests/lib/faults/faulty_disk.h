@@ -26,6 +26,9 @@ bool faulty_disk_is_possible(const char **why);
 /* Mount over the empty directory @mount_point, which is borrowed. */
 bool faulty_disk_open(struct faulty_disk *disk, const char *mount_point, uint64_t seed);
 
+/* While the disk is empty: a cut will also undo each change of a directory that was not synced. */
+bool faulty_disk_lose_names(struct faulty_disk *disk);
+
 /* Power off: what was not synced is gone, or only part of it has arrived if @torn. What was open
  * fails from here on. */
 void faulty_disk_cut(struct faulty_disk *disk, bool torn);

@@ -9,7 +9,7 @@
  * - SIGUSR1 cuts as disks may: of what was not synced some sectors have arrived, drawn from SEED,
  *   in no order.
  * - Names, truncation and reservation of space are durable at once, ahead of the data: a file that
- *   was renamed before it was synced is there and empty.
+ *   was renamed before it was synced is there and empty. With synced_names.h, names need a sync too.
  * - The times of files cannot be set, and a node has to work all the same.
  *
  * It is a bad disk as well, while one of these files exists beside the backing directory:
@@ -47,6 +47,7 @@
 #include <unistd.h>
 
 #include "tests/lib/faults/disk_counts.h"
+#include "tests/lib/faults/synced_names.h"
 
 #define SECTOR    512
 #define MAX_PATH  4096
@@ -632,12 +633,16 @@ static int on_statfs(const char *path, struct statvfs *status)
     return 0;
 }
 
-/* A directory's names are durable anyway. */
 static int on_fsyncdir(const char *path, int data_only, struct fuse_file_info *file)
 {
-    (void)path;
+    char full[MAX_PATH];
+
     (void)data_only;
     (void)file;
+    if (!backing_path(full, path)) {
+        return -ENAMETOOLONG;
+    }
+    synced_names_sync(backing, full);
     return 0;
 }
 
@@ -725,6 +730,7 @@ int main(int count, char **arguments)
     }
     backing = arguments[1];
     seed = strtoull(arguments[3], NULL, 10) | 1;
+    synced_names_recover(backing);
     fuse = fuse_new(&args, &operations, sizeof operations, NULL);
     if (fuse == NULL || !map_counts() || fuse_mount(fuse, arguments[2]) != 0) {
         return EXIT_FAILURE;
