@@ -45,10 +45,11 @@ AC_ARG_ENABLE([mutations],
     [AS_HELP_STRING([--enable-mutations], [build with planted bugs that can be selected, to test the tests])],
     [], [enable_mutations=no])
 
-# libraft 0.15, which Debian 12 itself has, loses acknowledged writes.
+# libraft 0.15, which Debian 12 itself has, loses acknowledged writes. Holdfast also depends on internals of libraft
+# (docs/internals/libraries.md), so only the tested version is accepted.
 given_raft_libs=$RAFT_LIBS
-PKG_CHECK_MODULES([RAFT], [raft >= 0.22 raft < 0.23], [],
-    [AC_MSG_ERROR([libraft 0.22.x is needed, and was not found: $RAFT_PKG_ERRORS
+PKG_CHECK_MODULES([RAFT], [raft = 0.22.1], [],
+    [AC_MSG_ERROR([libraft 0.22.1 is needed, and was not found: $RAFT_PKG_ERRORS
 On Debian 12 and 13, "tools/dev setup" installs it. For other systems, see docs/platforms.md.
 (libraft 0.15, which Debian 12 itself has, loses acknowledged writes.)])])
 PKG_CHECK_MODULES([UV], [libuv >= 1.44])
