@@ -387,6 +387,20 @@ static void pointer_is_as_it_was(void **state)
     buffer_close(&bytes);
 }
 
+static void terms_are_as_they_were(void **state)
+{
+    const struct terms terms = {.n = 2, .ranges = {{2, 3, 4}, {220000000, 5, 6}}};
+    struct buffer bytes = BUFFER_EMPTY;
+    struct terms decoded;
+
+    (void)state;
+    terms_encode(&terms, CLUSTER, &bytes);
+    golden_check("terms", buffer_slice(&bytes));
+    assert_true(terms_decode(buffer_slice(&bytes), CLUSTER, &decoded));
+    assert_int_equal(terms_find(&decoded, 6), 220000000);
+    buffer_close(&bytes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -400,6 +414,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(identity_is_read, setup, teardown),
         cmocka_unit_test_setup_teardown(promise_is_as_it_was, setup, teardown),
         cmocka_unit_test(pointer_is_as_it_was),
+        cmocka_unit_test(terms_are_as_they_were),
     };
 
     golden_open("files.txt");
