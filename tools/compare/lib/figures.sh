@@ -4,6 +4,7 @@
 
 # The median of the numbers on standard input.
 median() { sort -g | awk '{v[NR] = $1} END {print NR == 0 ? "" : NR % 2 ? v[(NR + 1) / 2] : (v[NR / 2] + v[NR / 2 + 1]) / 2}'; }
+p90() { sort -g | awk '{v[NR] = $1} END {print v[int((9 * NR + 9) / 10)]}'; }
 worst() { sort -g | tail -n 1; }
 
 # Field $1 of what each holdfast-bench --failover wrote to the files $2...

@@ -186,6 +186,8 @@ start_fresh() {
     fi
 }
 
+current_term() { "$build/holdfast" -e "$holdfast_endpoints" status -o json | sed -n 's/.*"term": *\([0-9]*\).*/\1/p'; }
+
 # The number of the node that leads.
 leader() {
     local name

@@ -4,7 +4,6 @@
 
 # shellcheck source=/dev/null
 . "$top/tools/compare/modes/failover.sh"
-failover_seconds=2.3
 
 # The name of a file with figures, and its row.
 rows=(
@@ -19,16 +18,18 @@ rows=(
 
 # measure_build NAME DIRECTORY: one round. The load generator is always that of --build.
 measure_build() {
-    local way leading
+    local way leading term
     daemon=$2/holdfastd
     start_fresh holdfast
     for way in KILL STOP KILL STOP; do
         failover_holdfast $way "$work/$1.$way"
     done
     begin_at_follower
+    term=$(current_term)
     measure holdfast put 1 "$work/$1.put-1"
     measure holdfast put 64 "$work/$1.put-64"
     measure holdfast get 64 "$work/$1.get-64"
+    echo $(($(current_term) - term)) >>"$work/$1.elections"
 
     leading=$(leader)
     end_node KILL $((leading % 3 + 1))
@@ -53,5 +54,7 @@ run_builds() {
     for row in "${rows[@]}"; do
         print_comparison "${row#*|}" "$work/this.${row%%|*}" "$work/earlier.${row%%|*}" 1
     done
+    printf '| elections under load, without faults | %s | %s | |\n' "$(median_and_range "$work/this.elections" 1)" \
+        "$(median_and_range "$work/earlier.elections" 1)"
     printf '\nMedians and ranges of %s rounds (A B B A), each with loads of %s s and two failovers per signal.\n' "$rounds" "$seconds"
 }

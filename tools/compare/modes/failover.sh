@@ -4,7 +4,8 @@
 
 # What ends the leader: its process (KILL), or, as far as others can see, its machine (STOP).
 declare -A endings=([KILL]='its process is killed' [STOP]='it stands still, as if its machine were gone')
-failover_seconds=4 # Of the writer. The leader ends after the first.
+failover_seconds=2.3 # Of the writer. The leader ends after the first.
+kills_per_cluster=10 # Then the next system has its turn.
 
 # End node $2 by signal $1. After KILL its process is gone when this returns.
 end_node() {
@@ -46,28 +47,48 @@ failover_etcd() {
     sleep 0.5
 }
 
-run_failover() {
-    local system_now i way file
-    for system_now in holdfast etcd; do
-        if [ $system_now = etcd ] && ! $with_etcd; then continue; fi
-        start_fresh $system_now
-        for i in $(seq "$kills"); do
-            for way in KILL STOP; do
-                failover_$system_now $way "$work/failovers.$system_now.$way"
-                say "$system_now: failover $i of $kills took $(tail -n 1 "$work/failovers.$system_now.$way") ms (SIG$way)"
-            done
+# measure_failovers SUBJECT SECURITY COUNT: in a new cluster of "holdfast", "earlier" or "etcd", which is "plain" or has "TLS".
+measure_failovers() {
+    local way i file daemon='' authority=''
+    [ "$1" != earlier ] || daemon=$earlier/holdfastd
+    [ "$2" = plain ] || authority=$work/authority.pem
+    start_fresh "${1/earlier/holdfast}"
+    for ((i = 0; i < $3; i++)); do
+        for way in "${ways[@]}"; do
+            file=$work/failovers.$1.$2.$way
+            "failover_$system" "$way" "$file"
+            say "$1, $2: failover $(wc -l <"$file") of $kills took $(tail -n 1 "$file") ms (SIG$way)"
         done
-        end_nodes TERM
+    done
+    end_nodes TERM
+}
+
+# print_failovers SUBJECT SECURITY SIGNAL
+print_failovers() {
+    local file=$work/failovers.$1.$2.$3 ours=$work/failovers.holdfast.$2.$3 ratios=''
+    [ "$1" = holdfast ] ||
+        ratios="$(ratio "$(median <"$ours")" "$(median <"$file")" 2), $(ratio "$(p90 <"$ours")" "$(p90 <"$file")" 2)"
+    printf '| %s, %s: %s | %s | %.0f | %s |\n' "$1" "$2" "${endings[$3]}" "$(median_and_range "$file" 1)" "$(p90 <"$file")" "$ratios"
+}
+
+run_failover() {
+    local setups=(holdfast/plain holdfast/TLS) ways=() setup way left
+    for way in ${parts//,/ }; do
+        [ -n "${endings[${way^^}]:-}" ] || die "\"failover\" has the parts kill and stop, not \"$way\""
+        ways+=("${way^^}")
+    done
+    [ -z "$earlier" ] || setups=({holdfast,earlier}/plain {holdfast,earlier}/TLS)
+    ! $with_etcd || setups+=(etcd/plain)
+    "$build/holdfast" tls new "$work/authority.pem" >/dev/null
+    for ((left = kills; left > 0; left -= kills_per_cluster)); do
+        for setup in "${setups[@]}"; do
+            measure_failovers "${setup%/*}" "${setup#*/}" $((left < kills_per_cluster ? left : kills_per_cluster))
+        done
     done
     describe_machine
-    printf '\n| from the leader failure to the next acknowledged write, %s times | median (range) |\n| --- | --- |\n' "$kills"
-    for way in KILL STOP; do
-        for system_now in holdfast etcd; do
-            file=$work/failovers.$system_now.$way
-            [ -s "$file" ] || continue
-            printf '| %s: %s | %s ms |\n' $system_now "${endings[$way]}" "$(median_and_range "$file" 1)"
-        done
-        ! $with_etcd || printf '| ratio of etcd to holdfast, per failover | %s |\n' \
-            "$(ratio_and_range "$work/failovers.etcd.$way" "$work/failovers.holdfast.$way" 1)"
+    printf '\n| from the leader failure to the next acknowledged write, %s times, ms ' "$kills"
+    printf "| median (range) | p90 | holdfast's median and p90, divided by these |\n| --- | --- | --- | --- |\n"
+    for way in "${ways[@]}"; do
+        for setup in "${setups[@]}"; do print_failovers "${setup%/*}" "${setup#*/}" "$way"; done
     done
 }

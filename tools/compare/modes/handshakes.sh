@@ -19,15 +19,14 @@ run_handshakes() {
     start_fresh holdfast
     describe_machine
     first=$(leader)
-    term() { "$build/holdfast" -e "$holdfast_endpoints" status -o json | sed -n 's/.*"term": *\([0-9]*\).*/\1/p'; }
-    term=$(term)
+    term=$(current_term)
     write_p99 5 >/dev/null # Until flushes come as they will.
     for round in $(seq "$rounds"); do
         write_p99 "$seconds" >>"$work/alone"
         p99_beside_strangers "${api[$first]}" "$work/knocks.api" >>"$work/api"
         say "round $round of $rounds: p99 $(tail -qn 1 "$work/alone" "$work/api" | paste -sd ' ')"
     done
-    now=$(term)
+    now=$(current_term)
     printf '\n| p99 of %s writes/s, medians of %s rounds of %s s, alternating | | |\n| --- | --- | --- |\n' "$rate" "$rounds" "$seconds"
     printf '| no strangers | %.2f ms | |\n' "$(median <"$work/alone")"
     printf '| %.0f handshakes per second | %.2f ms | %sx |\n' "$(median <"$work/knocks.api")" "$(median <"$work/api")" \
