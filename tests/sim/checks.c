@@ -150,6 +150,19 @@ void checks_state(struct node *node, uint64_t index, const uint64_t hash[2])
     memcpy(slot->state_hash, hash, sizeof slot->state_hash);
 }
 
+/* A sole voter leads without an election. */
+static bool has_other_voters(const struct node *node)
+{
+    for (unsigned i = 0; i < node->led_configuration.n_members; i++) {
+        const struct seam_member *member = &node->led_configuration.members[i];
+
+        if (member->id != node->id && member->role == NODE_ROLE_VOTER) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Whoever led a term: nobody else ever does. */
 static void check_single_leader(struct node *node, uint64_t term)
 {
@@ -162,12 +175,18 @@ static void check_single_leader(struct node *node, uint64_t term)
     if (n == 0) {
         n = ++cluster->n_terms;
         cluster->leaders = memory_resize(cluster->leaders, n * sizeof *cluster->leaders);
-        cluster->leaders[n - 1] = (struct term_leader){.term = term, .id = node->id};
+        cluster->leaders[n - 1] =
+            (struct term_leader){.term = term, .id = node->id, .booted_ms = node->booted_ms};
+        SIM_EXPECT(cluster->sim, node->disk.vote == node->id || !has_other_voters(node),
+                   "node %u leads without having stored its vote", node->number);
         cluster->counts.elections++;
         sim_trace(cluster->sim, "node %u leads term %" PRIu64, node->number, term);
     }
     SIM_EXPECT(cluster->sim, cluster->leaders[n - 1].id == node->id || cluster->has_forked,
                "two nodes lead term %" PRIu64, term);
+    SIM_EXPECT(cluster->sim,
+               cluster->leaders[n - 1].booted_ms == node->booted_ms || cluster->has_forked,
+               "node %u leads term %" PRIu64 " again after a restart", node->number, term);
 }
 
 void checks_view(struct node *node, const struct seam_view *view)

@@ -158,6 +158,7 @@ struct clocks {
 struct term_leader {
     uint64_t term;
     uint64_t id;
+    uint64_t booted_ms;
 };
 
 struct cluster {

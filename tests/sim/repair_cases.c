@@ -276,9 +276,12 @@ static void entries_of_another_history_are_dropped(struct cluster *cluster, stru
     expect_commits(cluster, 3000);
 }
 
+/* The majority's clocks are behind, so the minority has the higher term. */
 static void the_minority_stops_and_leaves_no_doubt(struct cluster *cluster, struct roles r)
 {
     revert_two(cluster, r, 4);
+    cluster_jump_clock(cluster, r.b, -(int64_t)WALL_EPOCH_MS);
+    cluster_jump_clock(cluster, r.c, -(int64_t)WALL_EPOCH_MS);
     cluster_run(cluster, ELECTION_MS);
     cluster_restart(cluster, r.a);
     expect_commits(cluster, 3000);
