@@ -9,12 +9,16 @@
 #include "base/core/memory.h"
 #include "base/net/address.h"
 #include "base/os/clock.h"
+#include "base/os/log.h"
 #include "daemon/encryption.h"
 #include "daemon/temporary.h"
+#include "raft/members/ready_probe.h"
 #include "raft/model/initial_cluster.h"
 #include "storage/archive/archiver/archive.h"
 #include "storage/archive/mirror/mirror.h"
 #include "storage/archive/repository/master_keys.h"
+
+#define PROBE_MS 1000U
 
 /* --- The addresses that others get --- */
 
@@ -205,6 +209,51 @@ static enum status check_cluster(struct options *options, const struct identity 
                                  allows_remote, error);
 }
 
+static void ignore_initial_cluster(struct options *options)
+{
+    free(options->initial_cluster);
+    options->initial_cluster = NULL;
+}
+
+static bool is_empty(const struct options *options)
+{
+    struct identity *identity = memory_new(sizeof *identity); /* Large for a stack. */
+    struct error error;                                       /* The node reports it. */
+    const bool result =
+        identity_inspect(options->data_directory, options->name, identity, &error) == STATUS_OK &&
+        identity->stage == IDENTITY_EMPTY;
+
+    free(identity);
+    return result;
+}
+
+void start_prefer_running_cluster(struct options *options)
+{
+    struct address members[LIMIT_JOIN_ADDRESSES];
+    struct error error;
+    size_t n = 0;
+
+    if (options->join == NULL ||
+        !initial_cluster_is_alone(options->initial_cluster, options->name) || !is_empty(options) ||
+        address_parse_urls(options->join, members, LIMIT_JOIN_ADDRESSES, &n, &error) != STATUS_OK) {
+        return;
+    }
+    for (size_t i = 0; i < n; i++) {
+        struct ready_probe probe = {
+            .node = members[i], .authority = options->authority, .timeout_ms = PROBE_MS};
+        char url[ADDRESS_URL_BYTES];
+
+        (void)address_format_url(&members[i], url);
+        if (ready_probe_run(&probe, &error) == STATUS_OK) {
+            log_info("join", "{address}%s is ready, so this node joins instead of forming a cluster",
+                     url);
+            ignore_initial_cluster(options);
+            return;
+        }
+        log_info("join", "no ready node was found at {address}%s: %s", url, error.text);
+    }
+}
+
 /* --- The archive --- */
 
 static enum status check_keys(const struct options *options, struct error *error)
@@ -314,6 +363,7 @@ enum status start_prepare(struct options *options, struct error *error)
 {
     struct identity *identity = memory_new_zeroed(1, sizeof *identity);
     bool allows_remote = false;
+    bool must_join = false;
     enum status status = check_archive(options, error);
 
     if (status == STATUS_OK) {
@@ -326,10 +376,16 @@ enum status start_prepare(struct options *options, struct error *error)
         status = read_directory(options, identity, error);
     }
     if (status == STATUS_OK) {
+        /* An invitation counts as a key, so a cluster that this node formed would have none. */
+        must_join = identity->stage == IDENTITY_EMPTY && options->invitation != NULL &&
+                    options->join != NULL;
         status = encryption_prepare(options, identity, &allows_remote, error);
     }
     if (status == STATUS_OK) {
         status = settle_peer_address(options, identity, error);
+    }
+    if (must_join) {
+        ignore_initial_cluster(options); /* Only now: it may have given the peer address. */
     }
     if (status == STATUS_OK) {
         status = settle_api_address(options, identity, error);

@@ -20,4 +20,8 @@ struct repair_options start_repair_options(const struct options *options);
 /* Can other machines reach the API? May wait for a name server. */
 bool start_exposes_api(const struct options *options);
 
+/* After start_prepare(). A list of one would form a cluster at once, so an empty node first asks
+ * each address of --join, for up to a second. If a node is ready there, the list is ignored. */
+void start_prefer_running_cluster(struct options *options);
+
 #endif

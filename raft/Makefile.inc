@@ -52,6 +52,7 @@ libraftroom_a_SOURCES = \
 	raft/members/membership_restart.c \
 	raft/members/membership_table.c \
 	raft/members/membership_temporary.c \
+	raft/members/ready_probe.c raft/members/ready_probe.h \
 	raft/members/warnings.c raft/members/warnings.h \
 	raft/members/writers.c raft/members/writers.h \
 	raft/model/draft_table.c raft/model/draft_table.h \

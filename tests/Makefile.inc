@@ -303,6 +303,7 @@ faults_scripts = \
 	tests/faults/platform/test_regions_without_tls \
 	tests/faults/platform/test_clocks \
 	tests/faults/platform/test_cold_upgrade \
+	tests/faults/platform/test_first_starts \
 	tests/faults/platform/test_forks \
 	tests/faults/platform/test_offline_damage \
 	tests/faults/platform/test_repair \

@@ -449,6 +449,20 @@ static void look_at_api(struct search *search)
     }
 }
 
+static void look_at_initial_cluster(struct search *search)
+{
+    const struct node_status *status = search->status;
+
+    for (unsigned i = 0; status->would_form_alone && i < status->n_members; i++) {
+        if (status->members[i].id != status->id && status->members[i].role == NODE_ROLE_VOTER) {
+            add(search, WARNING_FORMS_ALONE, 0,
+                "if this node loses its disk, it forms a second cluster: in its settings, replace "
+                "initial-cluster with join and the other members' API addresses, and restart it");
+            return;
+        }
+    }
+}
+
 /* --- Time --- */
 
 #define SPAN_BYTES 32
@@ -548,6 +562,7 @@ unsigned warnings_find(const struct node_status *status, struct warning list[WAR
     look_at_schedules(&search);
     look_at_targets(&search);
     look_at_api(&search);
+    look_at_initial_cluster(&search);
     return search.n;
 }
 
@@ -576,6 +591,7 @@ const char *warning_code(enum warning_kind kind)
         [WARNING_CLOCK] = "member-clock",
         [WARNING_TIME_HELD] = "time-held",
         [WARNING_TIME_OFFSET] = "clock-offset",
+        [WARNING_FORMS_ALONE] = "join-missing",
     };
 
     return codes[kind];
@@ -641,6 +657,11 @@ static bool is_over(const struct warning *list, unsigned n, enum warning_kind ki
     return true;
 }
 
+static bool is_repeated(enum warning_kind kind)
+{
+    return kind != WARNING_OPEN && kind != WARNING_FORMS_ALONE;
+}
+
 void warnings_log(struct warnings_log *log, const struct node_status *status, uint64_t now_ms)
 {
     struct warning *list = memory_new(WARNINGS_MAX * sizeof *list);
@@ -657,7 +678,7 @@ void warnings_log(struct warnings_log *log, const struct node_status *status, ui
         next.told[i].member = list[i].member;
         next.told[i].told_ms = told_ms(log, &list[i]);
         if (next.told[i].told_ms == 0 ||
-            (list[i].kind != WARNING_OPEN && now_ms - next.told[i].told_ms >= LOG_REMINDER_MS)) {
+            (is_repeated(list[i].kind) && now_ms - next.told[i].told_ms >= LOG_REMINDER_MS)) {
             next.told[i].told_ms = now_ms;
             log_warn("cluster", "%s", list[i].text);
         }

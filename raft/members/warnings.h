@@ -28,6 +28,7 @@ enum warning_kind {
     WARNING_CLOCK,         /* Its clock differs from the majority clock. */
     WARNING_TIME_HELD,     /* Cluster time waits for consent. */
     WARNING_TIME_OFFSET,   /* It differs from the majority clock. */
+    WARNING_FORMS_ALONE,   /* With an empty disk, this node would form a second cluster. */
     WARNING_KINDS
 };
 
@@ -37,7 +38,7 @@ struct warning {
     char text[ERROR_MAX_TEXT];
 };
 
-#define WARNINGS_MAX (7u * LIMIT_MEMBERS + 11u)
+#define WARNINGS_MAX (7u * LIMIT_MEMBERS + 12u)
 
 /* Fill in @list, the worst first; gives how many there are. */
 unsigned warnings_find(const struct node_status *status, struct warning list[WARNINGS_MAX]);
@@ -55,8 +56,8 @@ struct warnings_log {
     } told[WARNINGS_MAX];
 };
 
-/* Write to the log what is new, what has been so for another minute, and what is over. That the API
- * is open may be meant so: it is said once. */
+/* Write to the log what is new, what has been so for another minute, and what is over. What is not
+ * urgent, or may be intended, is said once. */
 void warnings_log(struct warnings_log *log, const struct node_status *status, uint64_t now_ms);
 
 #endif

@@ -230,6 +230,14 @@ static void count_members(const struct initial_cluster *cluster,
     }
 }
 
+bool initial_cluster_is_alone(const char *list, const char *name)
+{
+    struct initial_cluster cluster;
+
+    return list != NULL && initial_cluster_parse(list, &cluster, NULL) == STATUS_OK &&
+           cluster.n == 1 && strcmp(cluster.nodes[0].name, name) == 0;
+}
+
 bool initial_cluster_is(const struct initial_cluster *cluster,
                         const struct identity_member *members, unsigned n_members)
 {

@@ -35,6 +35,9 @@ MUST_USE enum status initial_cluster_check(const char *list, const char *name,
                                            const char *peer_address, bool allow_insecure,
                                            struct error *error);
 
+/* Does @list, which may be NULL, name only the node @name? That node then waits for no other. */
+bool initial_cluster_is_alone(const char *list, const char *name);
+
 /* Are these exactly the nodes of the list? */
 bool initial_cluster_is(const struct initial_cluster *cluster,
                         const struct identity_member *members, unsigned n_members);

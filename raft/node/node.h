@@ -32,6 +32,7 @@ struct node_options {
     const char *peer_advertise;  /* NULL: peer_address. */
     const char *api_address;     /* HOST:PORT to announce to the others. */
     bool never_holds_time;       /* As in agreement.h. */
+    bool would_form_alone;       /* With an empty disk, these settings form a cluster at once. */
     bool is_api_exposed;         /* Other machines can reach the API. */
     const char *initial_cluster; /* "n1=host:port,..." or NULL once the cluster exists. */
     bool joins;                  /* An empty node waits to be taken into a cluster, if the list does

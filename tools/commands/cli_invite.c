@@ -21,6 +21,8 @@
 #define ASK_MS    5000
 #define UNKNOWN   "ADDRESS" /* For people to replace. */
 
+#define SAME_ARCHIVE "Give the new node the same archive-* settings as the other nodes."
+
 /* Of holdfast.service. */
 #define SERVICE_DIRECTORY "/var/lib/holdfast"
 #define SERVICE_FILE      "/etc/holdfast/holdfast.conf"
@@ -154,12 +156,15 @@ static bool is_service(const struct cli *cli)
            access(SERVICE_FILE, F_OK) == 0;
 }
 
-/* For a shell. An earlier invitation in the file makes room. */
+/* For a shell. An earlier invitation is removed, and settings that conflict are commented out. */
 static void print_for_service(struct cli *cli, const struct new_node *node, const char *rest)
 {
     buffer_append_format(&cli->out,
                          "# Run this on the machine of %s within an hour%s:\n"
+                         "# " SAME_ARCHIVE "\n"
                          "sudo sed -i '/^# Invitation /,/^invitation /d' " SERVICE_FILE "\n"
+                         "sudo sed -i -E 's/^\\s*(initial.cluster|name|(api|peer).address|join|"
+                         "invitation)\\s*=/# &/I' " SERVICE_FILE "\n"
                          "sudo tee -a " SERVICE_FILE " >/dev/null <<END\n"
                          "# Invitation of %s\n",
                          node->invitation.name, rest, node->invitation.name);
@@ -192,7 +197,7 @@ static void print(struct cli *cli, const struct new_node *node)
         print_for_service(cli, node, rest);
     } else {
         buffer_append_format(&cli->out,
-                             "Start %s by running this command on its machine within an hour%s:\n"
+                             SAME_ARCHIVE "\nStart %s by running this command on its machine within an hour%s:\n"
                              "\n"
                              "  %s\n",
                              node->invitation.name, rest, (const char *)start.data);
