@@ -23,7 +23,9 @@
 #include "base/os/log.h"
 #include "base/core/memory.h"
 #include "base/os/thread.h"
+#include "base/os/file_tree.h"
 #include "raft/model/identity.h"
+#include "raft/model/replacement.h"
 
 #define MAX_ANSWER_BYTES (64u << 10)
 #define MAX_DETAIL       400
@@ -517,6 +519,16 @@ static void watch_membership(struct join *join)
     }
 }
 
+static void forget_rejoin(const struct join *join)
+{
+    struct error error;
+
+    if (file_tree_remove(join->options.data_directory, "/" REPLACEMENT_REJOIN, &error) !=
+        STATUS_OK) {
+        log_warn("join", "%s", error.text); /* The next start tries again. */
+    }
+}
+
 static void *run(void *data)
 {
     struct join *join = data;
@@ -529,6 +541,9 @@ static void *run(void *data)
         if (wait_ms == 0) {
             return NULL;
         }
+    }
+    if (!is_closing(join)) {
+        forget_rejoin(join);
     }
     if (join->options.is_temporary) {
         watch_membership(join);

@@ -19,6 +19,7 @@ struct join;
 struct join_options {
     struct node *node;
     const char *members; /* URLs of APIs: a list. */
+    const char *data_directory; /* Its file "rejoin" is removed once the node is a member. */
     const char *name;
     const char *peer_address;
     const char *api_address;

@@ -14,6 +14,7 @@
 #include "daemon/temporary.h"
 #include "raft/members/ready_probe.h"
 #include "raft/model/initial_cluster.h"
+#include "raft/model/replacement.h"
 #include "storage/archive/archiver/archive.h"
 #include "storage/archive/mirror/mirror.h"
 #include "storage/archive/repository/master_keys.h"
@@ -215,6 +216,21 @@ static void ignore_initial_cluster(struct options *options)
     options->initial_cluster = NULL;
 }
 
+/* "holdfast member rejoin" has left the URL of a new cluster, which the settings do not know. */
+static enum status read_rejoin(struct options *options, bool *must_join, struct error *error)
+{
+    struct data_mark url;
+    const enum status status =
+        identity_load_mark(options->data_directory, REPLACEMENT_REJOIN, &url, error);
+
+    if (status == STATUS_OK && url.is_set) {
+        replace(&options->join, url.reason);
+        *must_join = true;
+    }
+    /* read_directory() has warned of a directory that this user cannot read. */
+    return status == STATUS_PERMISSION && !url.is_set ? STATUS_OK : status;
+}
+
 static bool is_empty(const struct options *options)
 {
     struct identity *identity = memory_new(sizeof *identity); /* Large for a stack. */
@@ -245,8 +261,8 @@ void start_prefer_running_cluster(struct options *options)
 
         (void)address_format_url(&members[i], url);
         if (ready_probe_run(&probe, &error) == STATUS_OK) {
-            log_info("join", "{address}%s is ready, so this node joins instead of forming a cluster",
-                     url);
+            log_info("join",
+                     "{address}%s is ready, so this node joins instead of forming a cluster", url);
             ignore_initial_cluster(options);
             return;
         }
@@ -379,6 +395,9 @@ enum status start_prepare(struct options *options, struct error *error)
         /* An invitation counts as a key, so a cluster that this node formed would have none. */
         must_join = identity->stage == IDENTITY_EMPTY && options->invitation != NULL &&
                     options->join != NULL;
+        status = read_rejoin(options, &must_join, error);
+    }
+    if (status == STATUS_OK) {
         status = encryption_prepare(options, identity, &allows_remote, error);
     }
     if (status == STATUS_OK) {

@@ -64,6 +64,7 @@ libraftroom_a_SOURCES = \
 	raft/model/identity_private.h \
 	raft/model/initial_cluster.c raft/model/initial_cluster.h \
 	raft/model/member_name.c raft/model/member_name.h \
+	raft/model/replacement.c raft/model/replacement.h \
 	raft/model/requests.h \
 	raft/model/status.h \
 	raft/net/arrivals.c raft/net/arrivals.h \

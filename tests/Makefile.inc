@@ -159,6 +159,7 @@ feature_tests = \
 	tests/faults/platform/test_platform \
 	tests/faults/platform/test_repair \
 	tests/faults/platform/test_clocks \
+	tests/faults/platform/test_replace \
 	clients/typescript/test/families.test.js \
 	tests/cluster/api/test_fields.py \
 	$(feature_programs) \
@@ -198,6 +199,7 @@ feature_cases = \
 	test_platform:loopback \
 	test_postgres:a_database_keeps_the_contract \
 	test_repair:one_intact_state_heals_the_others \
+	test_replace:a_cluster_is_restored_twice_whatever_is_damaged \
 	test_sentry:an_error_is_sent_while_the_node_runs \
 	test_snapshot:a_snapshot_under_load_becomes_a_cluster
 
@@ -308,6 +310,7 @@ faults_scripts = \
 	tests/faults/platform/test_offline_damage \
 	tests/faults/platform/test_repair \
 	tests/faults/platform/test_repair_upgrade \
+	tests/faults/platform/test_replace \
 	tests/faults/platform/test_resource_limits
 
 interop_programs = \

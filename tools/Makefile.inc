@@ -67,6 +67,8 @@ libtools_a_SOURCES = \
 	tools/backup/cli_inspect.c \
 	tools/backup/cli_offline.c tools/backup/cli_offline.h \
 	tools/backup/cli_offline_restore.c \
+	tools/backup/cli_rejoin.c \
+	tools/backup/cli_replace.c \
 	tools/backup/cli_snapshot.c tools/backup/cli_snapshot.h \
 	tools/backup/cli_snapshot_save.c \
 	tools/backup/cli_snapshot_stream.c \

@@ -1,5 +1,5 @@
-/* Asks a node's API whether it is ready, for a process that is not part of its cluster. It waits for
- * the network. */
+/* Asks a node's API whether it is ready, for a process that is not part of its cluster. It waits
+ * for the network. */
 #ifndef HOLDFAST_RAFT_READY_PROBE_H
 #define HOLDFAST_RAFT_READY_PROBE_H
 

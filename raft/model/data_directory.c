@@ -7,15 +7,15 @@ const struct data_entry data_entries[] = {
     {"/identity", DATA_PART_NONE, DATA_WIPED},
     {"/lock", DATA_PART_NONE, DATA_IGNORED},
     {"/addresses", DATA_PART_NONE, DATA_WIPED}, /* raft/net/known_places.h */
-    {"/authority.pem", DATA_PART_NONE, 0},
-    {"/authority.path", DATA_PART_NONE, 0},
+    {"/authority.pem", DATA_PART_NONE, DATA_IGNORED},
+    {"/authority.path", DATA_PART_NONE, DATA_STAYS},
     {"/api.sock", DATA_PART_NONE, 0},
     /* Marks (identity.h, daemon/temporary.h). */
     {"/damaged", DATA_PART_NONE, DATA_WIPED},
     {"/diverged", DATA_PART_NONE, DATA_WIPED},
     {"/doubt", DATA_PART_NONE, DATA_WIPED},
     {"/removed", DATA_PART_NONE, DATA_WIPED},
-    {"/unfinished", DATA_PART_NONE, 0},
+    {"/unfinished", DATA_PART_NONE, DATA_STAYS},
     {"/unfinished.new", DATA_PART_NONE, DATA_IGNORED},
     {"/temporary", DATA_PART_NONE, 0},
     {"/continue", DATA_PART_NONE, 0},
@@ -29,11 +29,16 @@ const struct data_entry data_entries[] = {
     {"/journal", DATA_PART_STATE, DATA_WIPED},
     {"/images", DATA_PART_NONE, DATA_WIPED}, /* storage/snapshot/image_spool.h */
     {"/work", DATA_PART_NONE, DATA_WIPED},   /* Of the archive. */
-    {"/archive", DATA_PART_NONE, 0},
+    {"/archive", DATA_PART_NONE, DATA_STAYS},
     /* Of offline commands. */
     {"/state.compact", DATA_PART_NONE, 0},
     {"/state.next", DATA_PART_NONE, 0},
     {"/state.new.replaced", DATA_PART_NONE, 0},
+    /* replacement.h */
+    {"/rejoin", DATA_PART_NONE, 0},
+    {"/replacement", DATA_PART_NONE, DATA_STAYS},
+    {"/replaced.new", DATA_PART_NONE, DATA_STAYS},
+    {"/replaced-*", DATA_PART_NONE, DATA_STAYS},
     /* raft/repair/set_aside.h */
     {"/set-aside", DATA_PART_NONE, 0},
     {"/set-aside.old", DATA_PART_NONE, 0},

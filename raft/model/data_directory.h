@@ -23,9 +23,12 @@ struct data_mark {
 #define DATA_WIPED 1U
 /* A directory with only such entries is empty enough for a restore. */
 #define DATA_IGNORED 2U
+/* It stays in place when the node is replaced (replacement.h), as ignored and unknown entries do.
+ */
+#define DATA_STAYS 4U
 
 struct data_entry {
-    const char *path;    /* "/NAME". With a "*", it matches temporary files, and has no flags. */
+    const char *path;    /* "/NAME". With a "*", it matches several, and is not wiped. */
     enum data_part part; /* It is set aside with this part. */
     unsigned flags;
 };

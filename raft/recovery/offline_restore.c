@@ -87,7 +87,8 @@ static enum status refuse_unless_empty(const char *path, struct error *error)
             status =
                 error_set(error, STATUS_EXISTS,
                           "\"%s\" is not empty (it contains \"%s\"): restore into a new or empty "
-                          "directory",
+                          "directory. If a node used this one, do not delete it, because it may "
+                          "hold the only backups and the key. To keep them, add --replace",
                           path, entry->d_name);
         }
     }

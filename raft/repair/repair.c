@@ -386,7 +386,11 @@ enum status repair_prepare(const struct repair_options *options, struct repair *
                            struct error *error)
 {
     struct findings *found = new_findings(options);
-    const enum status status = options->is_temporary ? STATUS_OK : prepare(found, error);
+    char command[ERROR_MAX_TEXT];
+    /* The start will refuse a directory that an offline command has half changed. */
+    const bool is_skipped = options->is_temporary ||
+                            identity_read_mark(options->directory, IDENTITY_UNFINISHED, command);
+    const enum status status = is_skipped ? STATUS_OK : prepare(found, error);
     struct error leftover;
 
     *repair = (struct repair){.damage = found->aside.mark,
@@ -429,8 +433,8 @@ void repair_advise(const struct repair_options *options, const char *archive)
         } else if (url.size > 0) {
             log_warn("repair",
                      "no majority is left without this node; keep its data directory, and restore "
-                     "the archive: holdfast restore '%.*s' --data-dir '%s.new' --name %s",
-                     (int)url.size, (const char *)url.data, directory, options->name);
+                     "the archive: holdfast restore '%.*s' --data-dir '%s' --replace --latest",
+                     (int)url.size, (const char *)url.data, directory);
         }
     }
     free(directory);

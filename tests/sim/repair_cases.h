@@ -1,4 +1,5 @@
-/* Scripted runs, one for each rule of doubt, repair, forks and succession that random faults rarely reach. */
+/* Scripted runs, one for each rule of doubt, repair, forks and succession that random faults rarely
+ * reach. */
 #ifndef HOLDFAST_TESTS_SIM_REPAIR_CASES_H
 #define HOLDFAST_TESTS_SIM_REPAIR_CASES_H
 

@@ -12,5 +12,6 @@ extern const struct cli_command cli_archive_prune_commands[];
 extern const struct cli_command cli_archive_copy_commands[];
 extern const struct cli_command cli_offline_commands[];
 extern const struct cli_command cli_compact_commands[];
+extern const struct cli_command cli_rejoin_commands[];
 
 #endif

@@ -9,6 +9,7 @@
 #include "base/os/clock.h"
 #include "base/core/memory.h"
 #include "base/net/address.h"
+#include "base/net/authority_file.h"
 #include "base/os/files.h"
 #include "base/text/hex.h"
 #include "raft/recovery/offline.h"
@@ -126,37 +127,60 @@ static bool is_for_loopback(const char *text)
               address_is_loopback((const struct sockaddr *)&socket))));
 }
 
-static bool has_authority(const char *directory)
+/* The key in the directory, or the one that its node has used. For free(); NULL: none is known. */
+static char *find_authority(const char *directory, bool *is_outside)
 {
-    char *path = files_join(directory, "/authority.pem");
-    bool exists = access(path, F_OK) == 0;
+    char *usual = files_join(directory, "/authority.pem");
+    char *path = authority_file_locate(directory);
 
-    free(path);
-    return exists;
+    *is_outside = strcmp(path, usual) != 0;
+    free(usual);
+    if (!*is_outside && access(path, F_OK) != 0) {
+        free(path);
+        return NULL;
+    }
+    return path;
 }
 
-/* Starts the node as it is typed into a shell. */
-static void append_start(struct buffer *out, const char *directory, const struct offline_made *made)
+bool cli_offline_has_authority(const char *directory)
+{
+    bool is_outside;
+    char *path = find_authority(directory, &is_outside);
+    const bool is_known = path != NULL;
+
+    free(path);
+    return is_known;
+}
+
+/* Starts the node as it is typed into a shell. @without_key is added if it lacks a key that it needs.
+ */
+static void append_start(struct buffer *out, const char *directory, const struct offline_made *made,
+                         const char *without_key)
 {
     const struct identity_member *self = &made->identity.members[0];
+    bool is_outside;
+    char *authority = find_authority(directory, &is_outside);
 
     buffer_append_string(out, "holdfastd");
     append_flag(out, "--name", made->identity.name);
     append_path_flag(out, "--data-dir", directory);
     append_flag(out, "--api-address", self->api_address);
     append_flag(out, "--peer-address", self->peer_address);
-    if (!is_for_loopback(self->peer_address) && !has_authority(directory)) {
-        buffer_append_string(out, " --allow-insecure-peers");
+    if (is_outside) {
+        append_path_flag(out, "--authority", authority);
+    } else if (authority == NULL && !is_for_loopback(self->peer_address)) {
+        buffer_append_string(out, without_key);
     }
+    free(authority);
 }
 
 /* The repository for a node. To read a directory, nobody has to say that it is shared. */
-static void append_repository(struct buffer *out, const char *url, bool is_shared)
+static void append_repository(struct buffer *out, const char *url)
 {
     struct buffer whole = BUFFER_EMPTY;
 
     buffer_append_string(&whole, url);
-    if (is_shared && strncmp(url, "file:", 5) == 0 && strchr(url, '?') == NULL) {
+    if (strncmp(url, "file:", 5) == 0 && strchr(url, '?') == NULL) {
         buffer_append_string(&whole, "?shared");
     }
     buffer_append_byte(&whole, '\0');
@@ -169,8 +193,9 @@ static void append_archive(struct buffer *out, const struct cli_options *options
 {
     struct buffer flags = BUFFER_EMPTY;
 
-    if (options->n_operands > 0 && is_url(options->operands[0])) {
-        append_repository(&flags, options->operands[0], is_shared);
+    /* Another source may lie in a directory that is about to be deleted. */
+    if (is_shared && options->n_operands > 0 && is_url(options->operands[0])) {
+        append_repository(&flags, options->operands[0]);
         append_path_flag(&flags, "--archive-key-file", options->values[CLI_KEY_FILE]);
         buffer_append_string(out, "The node archives only to its own disk. To use the repository "
                                   "that it was restored from, add:\n"
@@ -186,24 +211,24 @@ static void append_archive(struct buffer *out, const struct cli_options *options
     }
 }
 
-/* No backup has the key. Without it, a closed cluster can invite no other node. This note follows
- * the start command directly, because that command turns encryption off. */
+/* No backup has the key. Without it, a closed cluster can invite no other node. */
 static void append_authority(struct buffer *out, const char *directory,
                              const struct offline_made *made)
 {
     char *path = files_join(directory, "/authority.pem");
     struct buffer word = BUFFER_EMPTY;
 
-    if (!has_authority(directory)) {
+    if (!cli_offline_has_authority(directory)) {
         text_append_word(&word, path);
-        buffer_append_format(
+        buffer_append_string(
             out,
-            "\nThat command starts the node without TLS, because backups do not contain the key.\n"
-            "If the old cluster had an authority.pem, %s --authority FILE,\n"
-            "where FILE is your saved copy.\n",
             is_for_loopback(made->identity.members[0].peer_address)
-                ? "add"
-                : "replace --allow-insecure-peers with");
+                ? "\nThat command starts the node without TLS, because backups do not contain the "
+                  "key.\nIf the old cluster had an authority.pem, add --authority FILE,\n"
+                  "where FILE is your saved copy.\n"
+                : "\nOnly if the old cluster had no key, replace that flag with "
+                  "--allow-insecure-peers.\n"
+                  "FILE is your saved copy of authority.pem, which backups do not contain.\n");
         buffer_append_string(out, "If it is lost, create a new FILE as the node's user, and give "
                                   "clients the new ca.pem:\n"
                                   "  holdfast tls new ");
@@ -241,7 +266,47 @@ static void append_time_step(struct buffer *out, uint64_t state_ms)
                          wall_ms > state_ms ? "; everything due in between will expire" : "");
 }
 
-void cli_offline_print_made(struct cli *cli, const char *directory, const struct offline_made *made)
+/* The rest of the procedure in docs/restore.md. */
+static void append_next_steps(struct buffer *out, const char *directory,
+                              const struct offline_made *made)
+{
+    const bool is_service = cli_is_service(directory);
+
+    buffer_append_string(out, is_service ? "Start the service here:\n  " CLI_OFFLINE_ENABLE "\n"
+                                           "Then run this on each of the other nodes:\n  sudo "
+                                         : "Start this node. Then run this on each of the others, "
+                                           "and start it as usual:\n  ");
+    buffer_append_string(out, "holdfast member rejoin http://");
+    append_escaped(out, made->identity.members[0].api_address);
+    buffer_append_string(out, is_service ? " && " CLI_OFFLINE_ENABLE "\n" : " --data-dir DIR\n");
+    buffer_append_format(out, "Finally, this must list all members:\n  %sholdfast",
+                         is_service ? "sudo " : "");
+    append_path_flag(out, "-e", directory);
+    buffer_append_string(out, " status --wait\n");
+}
+
+static void append_replaced(struct cli *cli, const char *replaced, const struct offline_made *made)
+{
+    const char *source = cli->options->operands[0];
+    const bool is_local = strcmp(source, CLI_OFFLINE_LOCAL) == 0;
+
+    buffer_append_string(&cli->out, "  the old data: ");
+    append_escaped(&cli->out, replaced);
+    buffer_append_byte(&cli->out, '\n');
+    if (is_local || is_url(source)) {
+        buffer_append_format(&cli->out,
+                             "\nTo choose another time, repeat this command with --cluster %s\n",
+                             made->old_cluster_id);
+    }
+    if (is_local && cli_given(cli->options, CLI_LATEST)) {
+        buffer_append_string(&cli->out,
+                             "Another node's archive may end later. If a node's state is intact,\n"
+                             "\"holdfast recover\" keeps more writes than any archive.\n");
+    }
+}
+
+void cli_offline_print_made(struct cli *cli, const char *directory, const struct offline_made *made,
+                            const char *replaced)
 {
     struct buffer start = BUFFER_EMPTY;
     struct buffer *out = &cli->out;
@@ -250,10 +315,15 @@ void cli_offline_print_made(struct cli *cli, const char *directory, const struct
     if (made->is_unchecked) {
         warn_of_unchecked();
     }
-    append_start(&start, directory, made);
+    /* Scripts run the command in the JSON, so it cannot have a placeholder. */
+    append_start(&start, directory, made,
+                 cli->options->as_json ? " --allow-insecure-peers" : " --authority FILE");
     if (cli->options->as_json) {
         json_t *json = made_to_json(directory, made, buffer_slice(&start));
 
+        if (replaced != NULL) {
+            (void)json_object_set_new(json, "replaced", json_string(replaced));
+        }
         cli_print_json(cli, json);
         json_decref(json);
         buffer_close(&start);
@@ -273,15 +343,23 @@ void cli_offline_print_made(struct cli *cli, const char *directory, const struct
                          made->identity.cluster_id, made->old_revision, made->old_cluster_id,
                          time_text, made->revision);
     append_time_step(out, made->time_ms);
-    buffer_append_string(out, "\nStart it without --initial-cluster:\n  ");
-    text_append_escaped(out, buffer_slice(&start), TEXT_LINE);
-    buffer_append_byte(out, '\n');
-    append_authority(out, directory, made);
-    append_archive(out, cli->options, made->was_shared);
-    buffer_append_string(out, "\n"
-                              "Then start the other nodes with --join and empty data directories. "
-                              "The new cluster cannot\n"
-                              "use the data directories of the old one.\n");
+    if (replaced != NULL) {
+        append_replaced(cli, replaced, made);
+    } else {
+        buffer_append_string(out, "\nStart it without --initial-cluster:\n  ");
+        text_append_escaped(out, buffer_slice(&start), TEXT_LINE);
+        buffer_append_byte(out, '\n');
+        append_authority(out, directory, made);
+        append_archive(out, cli->options, made->was_shared);
+    }
+    buffer_append_string(
+        out, "\nDo not run this on the other nodes: each would become a separate cluster.\n");
+    if (replaced != NULL || cli->options->command->run != cli_offline_restore) {
+        append_next_steps(out, directory, made);
+    } else {
+        buffer_append_string(out, "Start new nodes with --join. A node of the old cluster needs "
+                                  "\"holdfast member rejoin\" first.\n");
+    }
     buffer_close(&start);
 }
 
@@ -417,7 +495,7 @@ static enum cli_exit recover(struct cli *cli, const char *directory)
         run_apart(recover_here, (struct offline_job){directory, made}, sizeof *made, &cli->error);
 
     if (status == STATUS_OK) {
-        cli_offline_print_made(cli, directory, made);
+        cli_offline_print_made(cli, directory, made, NULL);
     }
     free(made);
     return status == STATUS_OK ? CLI_OK : cli_archive_exit(status);
@@ -472,6 +550,12 @@ const struct cli_command cli_offline_commands[] = {
             "--join. If the restore is interrupted, run it again. By default, the node uses "
             "127.0.0.1:7080 for clients and 127.0.0.1:7081 for other nodes.\n"
             "\n"
+            "With --replace, DIR [/var/lib/holdfast] belongs to a stopped node, which keeps its "
+            "name, addresses, settings, key and archive. Its old data moves to DIR/replaced-*, and "
+            "nothing is deleted. The source \"local\" is that node's own archive. An archive then "
+            "requires --to-time, --to-revision or --latest. Do this on one node, and run "
+            "\"holdfast member rejoin\" on the others.\n"
+            "\n"
             "An archive is restored to its latest point, or to the last point at or before "
             "--to-revision or --to-time. If the archive ends before that target, nothing is "
             "restored unless you add --latest. The restored state must have the hash that "
@@ -482,6 +566,7 @@ const struct cli_command cli_offline_commands[] = {
             "not depend on the size of the state.\n"
             "\n"
             "Examples:\n"
+            "  holdfast restore local --replace --to-time 2026-11-29T12:00:00Z\n"
             "  holdfast restore backup.image --data-dir /var/lib/holdfast --name n1\n"
             "  holdfast restore file:///mnt/n1/archive --data-dir /var/lib/holdfast\n"
             "  holdfast restore file:///mnt/h --data-dir h --to-time 2026-11-29T12:00:00Z\n"
@@ -490,7 +575,7 @@ const struct cli_command cli_offline_commands[] = {
                  CLI_FLAG(API_ADDRESS) | CLI_FLAG(TO_REVISION) | CLI_FLAG(TO_TIME) |
                  CLI_FLAG(LATEST) | CLI_FLAG(ACCEPT_HASH_MISMATCH) | CLI_FLAG(CLUSTER) |
                  CLI_FLAG(KEY_FILE) | CLI_FLAG(PREPARE) | CLI_FLAG(DELAY) | CLI_FLAG(START_OVER) |
-                 CLI_FLAG(FROM_STATE),
+                 CLI_FLAG(FROM_STATE) | CLI_FLAG(REPLACE),
         .target = CLI_TARGET_FILES,
         .is_long = true,
         .check = cli_offline_check_restore,

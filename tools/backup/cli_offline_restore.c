@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/core/memory.h"
 #include "base/net/address.h"
@@ -137,10 +138,9 @@ static enum status restore_apart(struct restore_job *job, struct error *error)
     return apart_run(&apart, error);
 }
 
-static enum cli_exit restore(struct cli *cli, struct offline_restore options,
-                             struct offline_made *made)
+static enum cli_exit restore(struct cli *cli, const char *from, const char *cluster_id,
+                             struct offline_restore options, struct offline_made *made)
 {
-    const char *from = cli->options->operands[0];
     struct cli_archive archive = {.keys = NULL};
     enum cli_exit code;
 
@@ -148,6 +148,9 @@ static enum cli_exit restore(struct cli *cli, struct offline_restore options,
         options.archive = &archive.options;
         code = cli_archive_begin(cli, from, &archive);
         code = code == CLI_OK ? take_delay(cli, &archive.options.delay_ms) : code;
+        if (archive.options.cluster_id == NULL && cluster_id[0] != '\0') {
+            archive.options.cluster_id = cluster_id;
+        }
     } else {
         options.image = strcmp(from, "-") == 0 ? "/dev/stdin" : from;
         code = cli_archive_check_file(cli, from);
@@ -190,24 +193,54 @@ static void print_prepared(struct cli *cli, const char *directory, const struct 
         made->was_continued ? "the previous copy" : "a full backup");
 }
 
+static enum status check_replace(const struct cli_options *options, struct error *error)
+{
+    const char *source = options->operands[0];
+
+    if (cli_given(options, CLI_PREPARE)) {
+        return error_set(error, STATUS_INVALID, "--replace and --prepare cannot be used together");
+    }
+    if ((strcmp(source, CLI_OFFLINE_LOCAL) == 0 || strstr(source, "://") != NULL) &&
+        !cli_given(options, CLI_TO_TIME) && !cli_given(options, CLI_TO_REVISION) &&
+        !cli_given(options, CLI_LATEST)) {
+        return error_set(error, STATUS_INVALID,
+                         "--replace requires --to-time, --to-revision or --latest");
+    }
+    return STATUS_OK;
+}
+
 enum status cli_offline_check_restore(const struct cli_options *options, struct error *error)
 {
     if (cli_given(options, CLI_DELAY) && !cli_given(options, CLI_PREPARE)) {
         return error_set(error, STATUS_INVALID,
                          "--delay requires --prepare; --to-time selects an earlier point");
     }
+    if (cli_given(options, CLI_REPLACE)) {
+        return check_replace(options, error);
+    }
+    if (strcmp(options->operands[0], CLI_OFFLINE_LOCAL) == 0 &&
+        access(CLI_OFFLINE_LOCAL, F_OK) != 0) {
+        return error_set(error, STATUS_INVALID, "the source \"local\" requires --replace");
+    }
     return cli_offline_check(options, error);
 }
 
-enum cli_exit cli_offline_restore(struct cli *cli)
+static const char *unless_empty(const char *text, const char *otherwise)
+{
+    return text[0] == '\0' ? otherwise : text;
+}
+
+enum cli_exit cli_offline_restore_into(struct cli *cli, const char *source, const char *directory,
+                                       const struct identity_member *self, const char *cluster_id,
+                                       struct offline_made *made)
 {
     const char *const *values = cli->options->values;
-    struct offline_made *made = memory_new_zeroed(1, sizeof *made); /* Large for a stack. */
     char peer_address[LIMIT_ADDRESS_BYTES + 1];
     char api_address[LIMIT_ADDRESS_BYTES + 1];
     const struct offline_restore options = {
-        .directory = values[CLI_DATA_DIR],
-        .name = values[CLI_NAME] == NULL ? DEFAULT_NAME : values[CLI_NAME],
+        .directory = directory,
+        .name =
+            values[CLI_NAME] == NULL ? unless_empty(self->name, DEFAULT_NAME) : values[CLI_NAME],
         .peer_address = peer_address,
         .api_address = api_address,
         .prepares = cli_given(cli->options, CLI_PREPARE),
@@ -223,14 +256,31 @@ enum cli_exit cli_offline_restore(struct cli *cli)
         code = cli_fail(cli, CLI_USAGE,
                         "--name: \"%s\" is not a valid name: use letters, digits, -, _ or .",
                         options.name);
-    } else if (take_address(cli, CLI_PEER_ADDRESS, DEFAULT_PEER_ADDRESS, peer_address) &&
-               take_address(cli, CLI_API_ADDRESS, DEFAULT_API_ADDRESS, api_address)) {
-        code = restore(cli, options, made);
+    } else if (take_address(cli, CLI_PEER_ADDRESS,
+                            unless_empty(self->peer_address, DEFAULT_PEER_ADDRESS), peer_address) &&
+               take_address(cli, CLI_API_ADDRESS,
+                            unless_empty(self->api_address, DEFAULT_API_ADDRESS), api_address)) {
+        code = restore(cli, source, cluster_id, options, made);
     }
-    if (code == CLI_OK && options.prepares) {
-        print_prepared(cli, options.directory, made);
+    return code;
+}
+
+enum cli_exit cli_offline_restore(struct cli *cli)
+{
+    const char *directory = cli->options->values[CLI_DATA_DIR];
+    struct offline_made *made;
+    enum cli_exit code;
+
+    if (cli_given(cli->options, CLI_REPLACE)) {
+        return cli_restore_in_place(cli);
+    }
+    made = memory_new_zeroed(1, sizeof *made); /* Large for a stack. */
+    code = cli_offline_restore_into(cli, cli->options->operands[0], directory,
+                                    &(struct identity_member){.id = 0}, "", made);
+    if (code == CLI_OK && cli_given(cli->options, CLI_PREPARE)) {
+        print_prepared(cli, directory, made);
     } else if (code == CLI_OK) {
-        cli_offline_print_made(cli, options.directory, made);
+        cli_offline_print_made(cli, directory, made, NULL);
     }
     free(made);
     return code;

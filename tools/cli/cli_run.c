@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/core/limits.h"
 #include "base/text/percent.h"
@@ -13,6 +14,8 @@
 #include "storage/json/document.h"
 #include "storage/json/jsontext.h"
 #include "storage/json/outline.h"
+
+#define DEFAULT_DIRECTORY "/var/lib/holdfast" /* As holdfastd --data-dir. */
 
 /* Numbers in tables are for reading: 0.1 is shown as that. With -o json they are exact. */
 #define TABLE_PRECISION 15
@@ -710,4 +713,14 @@ enum cli_exit cli_feature_level(struct cli *cli, unsigned *level)
         json_decref(cluster);
     }
     return code;
+}
+
+const char *cli_data_directory(const struct cli *cli)
+{
+    return cli->options->directory == NULL ? DEFAULT_DIRECTORY : cli->options->directory;
+}
+
+bool cli_is_service(const char *directory)
+{
+    return strcmp(directory, DEFAULT_DIRECTORY) == 0 && access(CLI_SERVICE_FILE, F_OK) == 0;
 }

@@ -77,6 +77,9 @@ enum cli_exit cli_delete(struct cli *cli, struct client_request *request);
 
 /* Of the member on this machine. */
 const char *cli_data_directory(const struct cli *cli);
+/* Does the node of this data directory run as holdfast.service, with the settings in this file? */
+#define CLI_SERVICE_FILE "/etc/holdfast/holdfast.conf"
+bool cli_is_service(const char *directory);
 /* The cluster's keys, to be released: those of @path, or, if it is NULL, of the member on this
  * machine. Warns if others can read them. */
 enum cli_exit cli_read_authority(struct cli *cli, const char *path, struct authority **authority);

@@ -63,6 +63,7 @@ const struct cli_command *const cli_catalog[] = {
     cli_member_list_commands,
     cli_member_commands,
     cli_invite_commands,
+    cli_rejoin_commands,
     cli_leadership_commands,
     CLI_HEADING("Snapshots and the archive"),
     cli_snapshot_save_commands,

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/core/memory.h"
 #include "base/net/address.h"
@@ -22,10 +21,6 @@
 #define UNKNOWN   "ADDRESS" /* For people to replace. */
 
 #define SAME_ARCHIVE "Give the new node the same archive-* settings as the other nodes."
-
-/* Of holdfast.service. */
-#define SERVICE_DIRECTORY "/var/lib/holdfast"
-#define SERVICE_FILE      "/etc/holdfast/holdfast.conf"
 
 struct new_node {
     struct invitation invitation;
@@ -149,23 +144,16 @@ static void append_settings(const struct new_node *node, bool in_file, struct bu
     explicit_bzero(text, sizeof text);
 }
 
-/* Where the member runs as a service, the new node most likely will, too. */
-static bool is_service(const struct cli *cli)
-{
-    return strcmp(cli_data_directory(cli), SERVICE_DIRECTORY) == 0 &&
-           access(SERVICE_FILE, F_OK) == 0;
-}
-
 /* For a shell. An earlier invitation is removed, and settings that conflict are commented out. */
 static void print_for_service(struct cli *cli, const struct new_node *node, const char *rest)
 {
     buffer_append_format(&cli->out,
                          "# Run this on the machine of %s within an hour%s:\n"
                          "# " SAME_ARCHIVE "\n"
-                         "sudo sed -i '/^# Invitation /,/^invitation /d' " SERVICE_FILE "\n"
+                         "sudo sed -i '/^# Invitation /,/^invitation /d' " CLI_SERVICE_FILE "\n"
                          "sudo sed -i -E 's/^\\s*(initial.cluster|name|(api|peer).address|join|"
-                         "invitation)\\s*=/# &/I' " SERVICE_FILE "\n"
-                         "sudo tee -a " SERVICE_FILE " >/dev/null <<END\n"
+                         "invitation)\\s*=/# &/I' " CLI_SERVICE_FILE "\n"
+                         "sudo tee -a " CLI_SERVICE_FILE " >/dev/null <<END\n"
                          "# Invitation of %s\n",
                          node->invitation.name, rest, node->invitation.name);
     append_settings(node, true, &cli->out);
@@ -193,11 +181,12 @@ static void print(struct cli *cli, const struct new_node *node)
                          "start", (const char *)start.data);
         cli_print_json(cli, json);
         json_decref(json);
-    } else if (is_service(cli)) {
+    } else if (cli_is_service(cli_data_directory(cli))) { /* The new node most likely is one too. */
         print_for_service(cli, node, rest);
     } else {
         buffer_append_format(&cli->out,
-                             SAME_ARCHIVE "\nStart %s by running this command on its machine within an hour%s:\n"
+                             SAME_ARCHIVE
+                             "\nStart %s by running this command on its machine within an hour%s:\n"
                              "\n"
                              "  %s\n",
                              node->invitation.name, rest, (const char *)start.data);

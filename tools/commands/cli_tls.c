@@ -10,8 +10,6 @@
 #include "tools/cli/cli_run.h"
 #include "tools/commands/cli_catalog.h"
 
-#define DEFAULT_DIRECTORY "/var/lib/holdfast" /* Of holdfastd. */
-
 /* As a shell takes it. */
 static void say(struct cli *cli, const char *path, const char *text)
 {
@@ -26,11 +24,6 @@ static void say(struct cli *cli, const char *path, const char *text)
 static enum cli_exit exit_of(enum status status)
 {
     return status == STATUS_NOT_FOUND ? CLI_NOT_FOUND : CLI_FAILURE;
-}
-
-const char *cli_data_directory(const struct cli *cli)
-{
-    return cli->options->directory == NULL ? DEFAULT_DIRECTORY : cli->options->directory;
 }
 
 enum cli_exit cli_read_authority(struct cli *cli, const char *path, struct authority **authority)

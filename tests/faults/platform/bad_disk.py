@@ -13,14 +13,17 @@ def program(build):
     return build / "tests/lib/faults/powercut_fs"
 
 
-def prepare(build):
+def make_mounts_private():
     """Give this process mounts of its own. Call it before any thread starts. False: it cannot."""
     return (
-        program(build).exists()
-        and Path("/dev/fuse").exists()
-        and ctypes.CDLL(None).unshare(_CLONE_NEWNS) == 0
+        ctypes.CDLL(None).unshare(_CLONE_NEWNS) == 0
         and subprocess.run(["mount", "--make-rprivate", "/"]).returncode == 0
     )
+
+
+def prepare(build):
+    """The same, if this machine can also have a BadDisk."""
+    return program(build).exists() and Path("/dev/fuse").exists() and make_mounts_private()
 
 
 class BadDisk:

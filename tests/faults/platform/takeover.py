@@ -116,5 +116,5 @@ class Takeover:
         return self._successor
 
     async def rejoin(self, node):
-        await self._execute(node, "join = ")
+        await self._execute(node, "member rejoin")
         require_equal(self._unused, set(), "command blocks that were not executed")

@@ -7,10 +7,20 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-static atomic_ulong n_steps;
+static atomic_ulong *n_steps; /* Shared with children, in which the command line works. */
+
+__attribute__((constructor)) static void share_steps(void)
+{
+    n_steps =
+        mmap(NULL, sizeof *n_steps, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (n_steps == MAP_FAILED) {
+        abort();
+    }
+}
 
 static void *step(const char *name)
 {
@@ -19,7 +29,7 @@ static void *step(const char *name)
     if (last == NULL) {
         abort(); /* A test that kills nobody must not pass. */
     }
-    if (atomic_fetch_add(&n_steps, 1) + 1 == strtoul(last, NULL, 10)) {
+    if (atomic_fetch_add(n_steps, 1) + 1 == strtoul(last, NULL, 10)) {
         (void)kill(getpid(), SIGKILL);
         (void)pause();
     }

@@ -150,9 +150,9 @@ def test_a_damaged_sole_node_is_restored_from_its_own_directory(sh):
     sh.follow(
         "restore the archive: holdfast restore",
         f"yes | head -c 8192 >$N/state/data.mdb || true; {node}",
-        """eval "$(grep -o 'holdfast restore .*--name [a-z0-9]*' <<<"$MESSAGE") $ADDRESSES" """,
+        """eval "$(grep -o 'holdfast restore .*--latest' <<<"$MESSAGE")" """,
     )
-    sh.start("holdfastd --name $N --data-dir $N.new $ADDRESSES")
+    sh.start(node)
     sh.run(f"{READY}; holdfast -e $API -n default get k")
 
 

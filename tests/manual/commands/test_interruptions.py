@@ -19,7 +19,7 @@ OFFLINE = [
     *("restore", "recover", "compact", "completion", "version"),
 ]
 # It only reads, through the socket in a data directory.
-LOCAL = ["member invite"]
+LOCAL = ["member invite", "member rejoin"]
 ENDLESS = ["watch", "session events s --follow"]
 
 ISSUER = "issuer create $N read:$N --issuer $N --audience a --keys key.pem"

@@ -16,6 +16,7 @@
 #include "base/os/clock.h"
 #include "tests/lib/api/stub_server.h"
 #include "tests/lib/base/patience.h"
+#include "tests/lib/base/scratch.h"
 #include "tests/lib/base/test_authority.h"
 
 #define OWN_CLUSTER   "0b0ff1ce-0000-4000-8000-000000000001"
@@ -30,6 +31,7 @@ struct fixture {
     struct stub_server *servers[2];
     unsigned n_servers;
     char members[256];
+    char directory[SCRATCH_BYTES];
     bool is_temporary;
     struct join *join;
     _Atomic bool was_refused;
@@ -81,10 +83,14 @@ static void on_refused(void *data, enum node_exit why, const struct error *error
 
 static int setup(void **state)
 {
-    *state = calloc(1, sizeof(struct fixture));
+    struct fixture *f = calloc(1, sizeof *f);
+
+    assert_non_null(f);
+    scratch_directory(f->directory, "join");
+    *state = f;
     is_member = false;
     last_exchange = STATUS_OK;
-    return *state == NULL ? -1 : 0;
+    return 0;
 }
 
 static int teardown(void **state)
@@ -92,6 +98,7 @@ static int teardown(void **state)
     struct fixture *f = *state;
 
     join_close(f->join);
+    scratch_remove(f->directory);
     for (unsigned i = 0; i < f->n_servers; i++) {
         stub_server_close(f->servers[i]);
     }
@@ -120,6 +127,7 @@ static void start_invited(struct fixture *f, const char *invitation,
                           struct authority_file *authority)
 {
     const struct join_options options = {.members = f->members,
+                                         .data_directory = f->directory,
                                          .invitation = invitation,
                                          .authority = authority,
                                          .name = "n4",

@@ -410,7 +410,7 @@ static void a_restore_says_how_the_node_gets_its_key(void **state)
     scratch_remove(directory);
 }
 
-static void a_restore_warns_that_its_command_turns_encryption_off(void **state)
+static void the_printed_command_does_not_turn_encryption_off(void **state)
 {
     struct fixture *f = *state;
     char directory[SCRATCH_BYTES];
@@ -420,8 +420,13 @@ static void a_restore_warns_that_its_command_turns_encryption_off(void **state)
                              "10.0.0.1:7081", NULL),
                      CLI_OK);
     assert_non_null(
-        strstr(output(f), " --allow-insecure-peers\n\nThat command starts the node without TLS"));
-    assert_non_null(strstr(output(f), "replace --allow-insecure-peers with --authority FILE"));
+        strstr(output(f), ":7081 --authority FILE\n\nOnly if the old cluster had no key"));
+    scratch_remove(directory);
+    scratch_directory(directory, "restore");
+    assert_int_equal(restore(f, f->archive->url, "--data-dir", directory, "--peer-address",
+                             "10.0.0.1:7081", "-o", "json", NULL),
+                     CLI_OK);
+    assert_non_null(strstr(output(f), ":7081 --allow-insecure-peers\""));
     scratch_remove(directory);
 }
 
@@ -551,7 +556,7 @@ int main(void)
         TEST(an_interrupted_verification_leaves_nothing_behind),
         TEST(only_files_and_urls_are_restored),
         TEST(a_restore_says_how_the_node_gets_its_key),
-        TEST(a_restore_warns_that_its_command_turns_encryption_off),
+        TEST(the_printed_command_does_not_turn_encryption_off),
         TEST(verify_reports_damage_that_a_restore_avoids),
         TEST(the_list_shows_gaps),
         TEST(a_parent_is_kept_until_its_child_is_verified),
