@@ -19,7 +19,6 @@ libstorage_a_SOURCES = \
 	storage/archive/archiver/archiver_removed.c \
 	storage/archive/archiver/archiver_space.c \
 	storage/archive/archiver/archiver_turn.c \
-	storage/archive/archiver/archiver_upkeep.c \
 	storage/archive/archiver/chain_state.c storage/archive/archiver/chain_state.h \
 	storage/archive/archiver/forecast.c storage/archive/archiver/forecast.h \
 	storage/archive/archiver/full_due.c storage/archive/archiver/full_due.h \

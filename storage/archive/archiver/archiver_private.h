@@ -264,10 +264,6 @@ MUST_USE enum status archiver_finish_job(struct archiver *archiver, struct error
 void archiver_end_jobs(struct archiver *archiver);
 /* The same, and pause before the next attempt. */
 void archiver_abandon_jobs(struct archiver *archiver);
-
-/* archiver_upkeep.c */
-
 bool archiver_verify_is_due(struct archiver *archiver);
-uint64_t archiver_draw_point_ms(struct archiver *archiver);
 
 #endif
