@@ -269,11 +269,21 @@ static enum status get_page(struct walk *walk, const char *token, struct error *
     return status;
 }
 
+/* In a versioned bucket, SeaweedFS begins a page with the name that it should start after. */
+static size_t first_new_name(const struct walk *walk)
+{
+    const bool repeats = walk->page.n_objects > 0 && walk->last.size > 0 &&
+                         strcmp(s3_page_name(&walk->page, 0), (const char *)walk->last.data) == 0;
+
+    return repeats ? 1 : 0;
+}
+
 static enum status take_page(struct walk *walk, struct error *error)
 {
     enum status status = STATUS_OK;
 
-    for (size_t i = 0; status == STATUS_OK && walk->goes_on && i < walk->page.n_objects; i++) {
+    for (size_t i = first_new_name(walk);
+         status == STATUS_OK && walk->goes_on && i < walk->page.n_objects; i++) {
         status = take_name(walk, i, error);
     }
     return status;
@@ -295,7 +305,7 @@ static enum status walk_pages(struct walk *walk, struct error *error)
         token = walk->page.next;
         walk->page.next = NULL;
         is_last = walk->page.is_last;
-        n_empty = walk->page.n_objects == 0 ? n_empty + 1 : 0;
+        n_empty = walk->page.n_objects == first_new_name(walk) ? n_empty + 1 : 0;
         status = take_page(walk, error);
         s3_page_close(&walk->page);
         if (status == STATUS_OK && n_empty > MAX_EMPTY_PAGES) {

@@ -185,6 +185,8 @@ static void names_that_are_not_in_order_or_not_asked_for_are_a_failure(void **st
     S3_PLAN(f, {S3_SAY, 200, NULL, LIST(LAST NAME("a") NAME("a"))});
     assert_int_equal(s3_fixture_count(f, &n), STATUS_CORRUPT);
     S3_PLAN(f, {S3_SAY, 200, NULL, LIST(LAST NAME("a"))});
+    assert_int_equal(s3_fixture_list(f, "", "b", &n), STATUS_CORRUPT);
+    S3_PLAN(f, {S3_SAY, 200, NULL, LIST(LAST NAME("a") NAME("a"))});
     assert_int_equal(s3_fixture_list(f, "", "a", &n), STATUS_CORRUPT);
     S3_PLAN(f, {S3_SAY, 200, NULL, LIST(LAST NAME("a"))});
     assert_int_equal(s3_fixture_list(f, "b", NULL, &n), STATUS_CORRUPT);
@@ -208,6 +210,40 @@ static void pages_without_end_are_a_failure(void **state)
     s3_fixture_assert_told(f, "does not end");
     s3_stub_plan(f->stub, steps, 3); /* Some may be empty. */
     assert_int_equal(s3_fixture_count(f, &n), STATUS_OK);
+}
+
+#define CONTINUED "<IsTruncated>true</IsTruncated><NextContinuationToken>x</NextContinuationToken>"
+
+static void a_page_may_begin_with_the_previous_name(void **state)
+{
+    struct s3_fixture *f = *state;
+    unsigned n;
+
+    S3_PLAN(f, {S3_SAY, 200, NULL, LIST(LAST NAME("a"))});
+    assert_int_equal(s3_fixture_list(f, "", "a", &n), STATUS_OK);
+    assert_int_equal(n, 0);
+    S3_PLAN(f, {S3_SAY, 200, NULL, LIST(CONTINUED NAME("a") NAME("b"))},
+            {S3_SAY, 200, NULL, LIST(LAST NAME("b") NAME("c"))});
+    assert_int_equal(s3_fixture_list(f, "", "a", &n), STATUS_OK);
+    assert_int_equal(n, 2);
+}
+
+static void a_page_with_only_the_previous_name_counts_as_empty(void **state)
+{
+    struct s3_fixture *f = *state;
+    struct s3_step steps[101];
+    unsigned n;
+
+    for (size_t i = 0; i < 101; i++) {
+        steps[i] = (struct s3_step){S3_SAY, 200, NULL, LIST(CONTINUED NAME("a"))};
+    }
+    s3_stub_plan(f->stub, steps, 101);
+    assert_int_equal(s3_fixture_list(f, "", "a", &n), STATUS_CORRUPT);
+    s3_fixture_assert_told(f, "does not end");
+    steps[100].body = LIST(LAST NAME("b"));
+    s3_stub_plan(f->stub, steps, 101);
+    assert_int_equal(s3_fixture_list(f, "", "a", &n), STATUS_OK);
+    assert_int_equal(n, 1);
 }
 
 static void what_others_put_there_is_not_listed(void **state)
@@ -238,6 +274,8 @@ int main(void)
         S3_TEST(a_list_that_breaks_off_is_read_again),
         S3_TEST(names_that_are_not_in_order_or_not_asked_for_are_a_failure),
         S3_TEST(pages_without_end_are_a_failure),
+        S3_TEST(a_page_may_begin_with_the_previous_name),
+        S3_TEST(a_page_with_only_the_previous_name_counts_as_empty),
         S3_TEST(what_others_put_there_is_not_listed),
     };
 
