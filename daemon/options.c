@@ -530,6 +530,16 @@ static void find_how_to_report(int argc, char **argv, struct options *options,
     }
 }
 
+/* A limit of a few bytes would delete all backups but the newest. */
+static void ignore_limit_without_unit(struct options *options)
+{
+    if (options->archive_local_lacks_unit) {
+        buffer_append_string(&options->warnings, "--archive-local-space seems to lack a unit, as "
+                                                 "in 50G, so no limit applies\n");
+        options->archive_local_bytes = 0;
+    }
+}
+
 enum status options_parse(int argc, char **argv, struct options *options,
                           enum options_action *action, struct error *error)
 {
@@ -541,6 +551,8 @@ enum status options_parse(int argc, char **argv, struct options *options,
     }
     if (status != STATUS_OK) {
         find_how_to_report(argc, argv, options, action);
+    } else {
+        ignore_limit_without_unit(options);
     }
     return status;
 }

@@ -507,6 +507,14 @@ static bool is_around(const struct setting *setting, char c)
     return c == '\r' || c == '\n' || (setting->kind != SETTING_PATH && (c == ' ' || c == '\t'));
 }
 
+/* "50" probably means 50G. "1" is the way to keep only the newest backups. */
+static bool lacks_unit(const char *size)
+{
+    const double number = strtod(size, NULL);
+
+    return size[strspn(size, "0123456789.")] == '\0' && number > 1 && number < 100000;
+}
+
 enum status setting_set(const struct setting *setting, struct options *options, const char *text,
                         struct error *error)
 {
@@ -528,6 +536,9 @@ enum status setting_set(const struct setting *setting, struct options *options, 
     }
     memcpy(trimmed, text, size);
     trimmed[size] = '\0';
+    if (setting->offset == offsetof(struct options, archive_local_bytes)) {
+        options->archive_local_lacks_unit = lacks_unit(trimmed);
+    }
     return set_trimmed(setting, (char *)options + setting->offset, trimmed, error);
 }
 

@@ -371,6 +371,38 @@ static void mistyped_variables_are_warned_of(void **state)
     assert_null(strstr(warnings, "HOLDFAST_PORT_7080_TCP"));
 }
 
+static bool warns_of_unit(struct fixture *f)
+{
+    buffer_append_byte(&f->options.warnings, '\0');
+    return strstr((const char *)f->options.warnings.data, "lack a unit") != NULL;
+}
+
+static void a_small_archive_limit_without_a_unit_is_ignored(void **state)
+{
+    static const struct {
+        const char *text;
+        uint64_t bytes;
+        bool warns;
+    } sizes[] = {
+        {"0", 0, false},           {"1", 1, false},       {"1.5", 0, true},
+        {"2", 0, true},            {" 50 ", 0, true},     {"99999", 0, true},
+        {"100000", 100000, false}, {"64K", 65536, false}, {"50B", 50, false},
+    };
+    struct fixture *f = *state;
+
+    assert_int_equal(setenv("HOLDFAST_ARCHIVE_LOCAL_SPACE", "50", 1), 0);
+    assert_int_equal(parse(f, "--name=n1", NULL), STATUS_OK);
+    assert_int_equal(f->options.archive_local_bytes, 0);
+    assert_true(warns_of_unit(f));
+    for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
+        assert_int_equal(parse(f, "--name=n1", "--archive-local-space", sizes[i].text, NULL),
+                         STATUS_OK);
+        assert_int_equal(f->options.archive_local_bytes, sizes[i].bytes);
+        assert_int_equal(warns_of_unit(f), sizes[i].warns);
+    }
+    assert_int_equal(unsetenv("HOLDFAST_ARCHIVE_LOCAL_SPACE"), 0);
+}
+
 static void bytes_take_a_unit(void **state)
 {
     struct fixture *f = *state;
@@ -458,6 +490,7 @@ int main(void)
         TEST(variables_may_be_quoted_or_empty),
         TEST(mistyped_variables_are_warned_of),
         TEST(bytes_take_a_unit),
+        TEST(a_small_archive_limit_without_a_unit_is_ignored),
         TEST(what_does_not_fit_together_is_refused),
         TEST(a_flag_without_value_is_true),
         TEST(help_and_version_need_nothing_else),
