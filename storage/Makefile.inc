@@ -372,7 +372,7 @@ tests_unit_storage_archive_backup_test_large_fulls_LDFLAGS = \
 tests_unit_storage_archive_mirror_test_mirror_source_SOURCES = \
 	tests/unit/storage/archive/mirror/test_mirror_source.c tests/lib/archive/mirror_rows_state.c
 tests_unit_storage_archive_repository_test_archive_directory_LDFLAGS = $(FAULTS) -Wl,--wrap=setmntent,--wrap=stat
-tests_unit_storage_archive_repository_test_archive_no_links_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=link
+tests_unit_storage_archive_repository_test_archive_no_links_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=linkat
 tests_unit_storage_kv_test_flush_faults_LDFLAGS = \
 	$(AM_LDFLAGS) -Wl,--wrap=mdb_env_create,--wrap=mdb_env_open,--wrap=mdb_txn_begin,--wrap=mdb_txn_renew \
 	-Wl,--wrap=mdb_txn_commit,--wrap=mdb_dbi_open,--wrap=mdb_get,--wrap=mdb_put \

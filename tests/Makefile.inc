@@ -102,7 +102,7 @@ SECURE_COVER = tests/lib/api/secure_cover.c $(SECURE_CLIENT)
 FAULTS = $(AM_LDFLAGS) \
 	-Wl,--wrap=open,--wrap=openat,--wrap=read,--wrap=write,--wrap=fsync,--wrap=close \
 	-Wl,--wrap=renameat,--wrap=link,--wrap=mkdir,--wrap=flock,--wrap=fstat,--wrap=mmap \
-	-Wl,--wrap=opendir,--wrap=readdir,--wrap=fdatasync,--wrap=pwrite
+	-Wl,--wrap=opendir,--wrap=readdir,--wrap=fdatasync,--wrap=pwrite,--wrap=linkat,--wrap=mkdirat
 
 # Loaded into daemons.
 preloads = \

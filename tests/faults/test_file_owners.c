@@ -1,9 +1,11 @@
 /* Root runs holdfast on the files of a node that runs as another user: they stay that user's. */
 #include <fcntl.h>
+#include <ftw.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -11,6 +13,7 @@
 #include <cmocka.h>
 
 #include "tests/lib/api/cli_fixture.h"
+#include "tests/lib/archive/archive_fixture.h"
 #include "tests/lib/base/scratch.h"
 #include "tools/backup/data_owner.h"
 
@@ -149,6 +152,80 @@ static void a_key_file_belongs_to_the_owner_of_its_directory(void **state)
     assert_int_equal(cli_teardown(&cli), 0);
 }
 
+static int has_other_owner(const char *path, const struct stat *facts, int kind)
+{
+    (void)path;
+    (void)kind;
+    return facts->st_uid != NODE_UID || facts->st_gid != NODE_GID;
+}
+
+/* A node that runs as root makes a full backup in "data/archive". */
+static struct archive_fixture *archive_as_root(const char *directory)
+{
+    char url[SCRATCH_BYTES + 32];
+    void *archive;
+
+    assert_int_equal(archive_fixture_setup(&archive), 0);
+    (void)snprintf(url, sizeof url, "file://%s/data/archive", directory);
+    archive_fixture_use_url(archive, url);
+    archive_fixture_go_on(archive, 3);
+    archive_fixture_open_archiver(archive);
+    archive_fixture_await_first_full(archive);
+    return archive;
+}
+
+static void copies_and_pins_belong_to_the_owner_of_their_directory(void **state)
+{
+    char copy[SCRATCH_BYTES + 32];
+    struct archiver_status status;
+    struct archive_fixture *archive;
+    const char *id;
+    void *cli;
+
+    skip_unless_root();
+    archive = archive_as_root(*state);
+    archiver_status(archive->archiver, &status);
+    id = strrchr(status.last_full.directory, '/') + 1;
+    (void)snprintf(copy, sizeof copy, "file://%s/data/copy", (const char *)*state);
+    assert_int_equal(cli_setup(&cli), 0);
+
+    run_holdfast(cli, "archive", "copy", archive->url, copy, NULL);
+    run_holdfast(cli, "archive", "pin", copy, id, NULL);
+    run_holdfast(cli, "archive", "pin", archive->url, id, NULL);
+
+    assert_int_equal(ftw("data/copy", has_other_owner, 8), 0);
+    assert_owner("data/archive", 0, 0);
+    assert_owner("data/archive/" ARCHIVE_FIXTURE_CLUSTER "/node-0000000000000007/pins", 0, 0);
+    assert_int_equal(cli_teardown(&cli), 0);
+    assert_int_equal(archive_fixture_teardown(&(void *){archive}), 0);
+}
+
+static void a_link_in_a_repository_gives_nothing_away(void **state)
+{
+    static const struct timespec long_ago[2] = {{.tv_sec = 1}, {.tv_sec = 1}};
+    char copy[SCRATCH_BYTES + 32];
+    struct archive_fixture *archive;
+    void *cli;
+
+    skip_unless_root();
+    archive = archive_as_root(*state);
+    assert_int_equal(mkdir("other", 0700), 0);
+    make_file("other/old");
+    assert_int_equal(utimensat(AT_FDCWD, "other/old", long_ago, 0), 0);
+    assert_int_equal(symlink("../other", "data/" ARCHIVE_FIXTURE_CLUSTER), 0);
+    assert_int_equal(symlink("../other", "data/.new"), 0);
+    (void)snprintf(copy, sizeof copy, "file://%s/data", (const char *)*state);
+    assert_int_equal(cli_setup(&cli), 0);
+
+    run_holdfast(cli, "archive", "copy", archive->url, copy, NULL);
+
+    assert_owner("other", 0, 0);
+    assert_owner("other/old", 0, 0);
+    assert_owner("other/node-0000000000000007", 0, 0);
+    assert_int_equal(cli_teardown(&cli), 0);
+    assert_int_equal(archive_fixture_teardown(&(void *){archive}), 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -159,6 +236,8 @@ int main(void)
         TEST(files_of_others_stay_theirs),
         TEST(directories_that_are_nested_too_deeply_are_reported),
         TEST(a_key_file_belongs_to_the_owner_of_its_directory),
+        TEST(copies_and_pins_belong_to_the_owner_of_their_directory),
+        TEST(a_link_in_a_repository_gives_nothing_away),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -183,8 +183,8 @@ uint64_t cli_archive_patience_ms(const struct cli *cli)
 enum cli_exit cli_archive_open_repository(struct cli *cli, const char *url,
                                           struct repository **repository)
 {
-    const struct repository_options options = {.url = url,
-                                               .patience_ms = cli_archive_patience_ms(cli)};
+    const struct repository_options options = {
+        .url = url, .patience_ms = cli_archive_patience_ms(cli), .inherits_owner = geteuid() == 0};
     enum status status = repository_open(&options, repository, &cli->error);
 
     return status == STATUS_OK ? CLI_OK : cli_archive_exit(status);

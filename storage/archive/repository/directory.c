@@ -182,9 +182,60 @@ static enum status look(struct repository *repository, struct error *error)
 
 /* --- Creating --- */
 
+/* The directory that contains @path. The owner is read, and the entry is made, through this one
+ * descriptor, so that nobody gets a file elsewhere by swapping in a symbolic link. As open(). */
+static int open_parent(const char *path)
+{
+    char *parent = memory_copy_string(path);
+    int fd;
+
+    strrchr(parent, '/')[1] = '\0';
+    fd = open(parent, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    free(parent);
+    return fd;
+}
+
+/* Keeps errno, and accepts -1. */
+static void close_unwritten(int fd)
+{
+    const int number = errno;
+
+    if (fd >= 0) {
+        (void)close(fd); /* Nothing was written through it. */
+    }
+    errno = number;
+}
+
+/* A failure is no error: file systems such as SMB, or NFS with root_squash, choose the owner. */
+static void inherit_owner(int fd, int parent_fd)
+{
+    struct stat facts;
+
+    if (fd >= 0 && fstat(parent_fd, &facts) == 0 && fchown(fd, facts.st_uid, facts.st_gid) == 0) {
+        (void)fsync(fd); /* Only the owner is not durable yet. */
+    }
+}
+
+/* As mkdir(). */
+static int make_directory(const struct directory *directory, const char *path)
+{
+    const char *name = strrchr(path, '/') + 1;
+    const int parent_fd = open_parent(path);
+    const int rv = parent_fd < 0 ? -1 : mkdirat(parent_fd, name, 0700);
+
+    if (rv == 0 && directory->repository.options.inherits_owner) {
+        const int fd = openat(parent_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+
+        inherit_owner(fd, parent_fd);
+        close_unwritten(fd);
+    }
+    close_unwritten(parent_fd);
+    return rv;
+}
+
 static enum status make_root(const struct directory *directory, struct error *error)
 {
-    if (mkdir(directory->root, 0700) == 0) {
+    if (make_directory(directory, directory->root) == 0) {
         return files_sync_parent(directory->root, error);
     }
     if (errno == EEXIST) {
@@ -204,7 +255,7 @@ static enum status make_directories(const struct directory *directory, const cha
     if (strlen(path) <= strlen(directory->root)) {
         return make_root(directory, error);
     }
-    if (mkdir(path, 0700) == 0) {
+    if (make_directory(directory, path) == 0) {
         return files_sync_parent(path, error);
     }
     if (errno == EEXIST) {
@@ -217,7 +268,7 @@ static enum status make_directories(const struct directory *directory, const cha
     *strrchr(parent, '/') = '\0';
     status = make_directories(directory, parent, error);
     free(parent);
-    if (status == STATUS_OK && mkdir(path, 0700) != 0 && errno != EEXIST) {
+    if (status == STATUS_OK && make_directory(directory, path) != 0 && errno != EEXIST) {
         status = files_error("create directory", path, error);
     }
     return status == STATUS_OK ? files_sync_parent(path, error) : status;
@@ -226,12 +277,14 @@ static enum status make_directories(const struct directory *directory, const cha
 /* Remove what was left in ROOT/.new a day ago or longer. */
 static void remove_left_overs(const char *new_directory)
 {
-    DIR *opened = opendir(new_directory);
+    const int fd = open(new_directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    DIR *opened = fd < 0 ? NULL : fdopendir(fd);
     const struct dirent *entry;
     struct stat facts;
     time_t now = time(NULL);
 
     if (opened == NULL) {
+        close_unwritten(fd);
         return;
     }
     while ((entry = readdir(opened)) != NULL) {
@@ -325,21 +378,30 @@ static enum status copy_content(const struct directory *directory,
 }
 
 /* Give the file @from the name @to, unless something has it. Where there are no hard links, as on
- * SMB shares and sticks, it loses its own. As link(). */
-static int put_name(const char *from, const char *to)
+ * SMB shares and sticks, it loses its own. @owned_fd: the file, if it inherits its owner; else -1.
+ * As link(). */
+static int put_name(const char *from, int owned_fd, const char *to)
 {
-    int rv = link(from, to);
+    const char *name = strrchr(to, '/') + 1;
+    const int parent_fd = open_parent(to);
+    int rv;
 
+    if (parent_fd < 0) {
+        return -1;
+    }
+    inherit_owner(owned_fd, parent_fd);
+    rv = linkat(AT_FDCWD, from, parent_fd, name, 0);
     if (rv != 0 && (errno == EPERM || errno == EOPNOTSUPP || errno == ENOSYS)) {
-        rv = renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE);
+        rv = renameat2(AT_FDCWD, from, parent_fd, name, RENAME_NOREPLACE);
         errno = rv != 0 && errno == EINVAL ? EOPNOTSUPP : errno;
     }
+    close_unwritten(parent_fd);
     return rv;
 }
 
 /* The same, in a directory that may be missing. STATUS_EXISTS: something has the name. */
-static enum status link_to(const struct directory *directory, const char *from, const char *to,
-                           struct error *error)
+static enum status link_to(const struct directory *directory, const char *from, int owned_fd,
+                           const char *to, struct error *error)
 {
     char *parent = memory_copy_string(to);
     enum status status = STATUS_OK;
@@ -349,7 +411,7 @@ static enum status link_to(const struct directory *directory, const char *from, 
     for (int i = 0; rv != 0 && i < CREATE_RETRIES && status == STATUS_OK; i++) {
         status = make_directories(directory, parent, error);
         if (status == STATUS_OK) {
-            rv = put_name(from, to);
+            rv = put_name(from, owned_fd, to);
             if (rv != 0 && errno != ENOENT) {
                 status = files_error("create", to, error);
             }
@@ -379,6 +441,7 @@ static enum status create(struct repository *repository, const char *name,
     char *path = path_of(directory, name);
     char *from = NULL;
     int fd = -1;
+    int owned_fd = -1;
     enum status status;
 
     if (access(path, F_OK) == 0) {
@@ -395,12 +458,17 @@ static enum status create(struct repository *repository, const char *name,
     note_place(directory);
     status = copy_content(directory, content, fd, from, error);
     drop_cache(fd, content->size_bytes);
+    if (status == STATUS_OK && repository->options.inherits_owner) {
+        owned_fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+        status = owned_fd < 0 ? files_error("open", from, error) : STATUS_OK;
+    }
     if (close(fd) != 0 && status == STATUS_OK) {
         status = files_error("close", from, error);
     }
     if (status == STATUS_OK) {
-        status = link_to(directory, from, path, error);
+        status = link_to(directory, from, owned_fd, path, error);
     }
+    close_unwritten(owned_fd);
     if (status == STATUS_OK || status == STATUS_EXISTS) {
         status = settle(status, path, error);
     }

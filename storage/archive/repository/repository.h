@@ -32,6 +32,9 @@ struct repository_options {
     /* It has failed for @failing_ms, last for the reason that @error says, and is tried again. May
      * be NULL. */
     void (*on_retry)(void *data, uint64_t failing_ms, const struct error *error);
+    /* For a command that runs as root: a new file or directory gets the owner of the directory that
+     * contains it. Never for a node, which would give its backups away. */
+    bool inherits_owner;
 };
 
 /* The URL, without what is secret in it, for messages and lists. */

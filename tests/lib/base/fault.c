@@ -57,7 +57,9 @@ int __real_fdatasync(int fd);
 int __real_close(int fd);
 int __real_renameat(int from_directory, const char *from, int to_directory, const char *to);
 int __real_link(const char *from, const char *to);
+int __real_linkat(int from_directory, const char *from, int to_directory, const char *to, int flags);
 int __real_mkdir(const char *path, mode_t mode);
+int __real_mkdirat(int directory, const char *path, mode_t mode);
 int __real_flock(int fd, int operation);
 int __real_fstat(int fd, struct stat *facts);
 void *__real_mmap(void *at, size_t size, int protection, int flags, int fd, off_t offset);
@@ -74,7 +76,9 @@ int __wrap_fdatasync(int fd);
 int __wrap_close(int fd);
 int __wrap_renameat(int from_directory, const char *from, int to_directory, const char *to);
 int __wrap_link(const char *from, const char *to);
+int __wrap_linkat(int from_directory, const char *from, int to_directory, const char *to, int flags);
 int __wrap_mkdir(const char *path, mode_t mode);
+int __wrap_mkdirat(int directory, const char *path, mode_t mode);
 int __wrap_flock(int fd, int operation);
 int __wrap_fstat(int fd, struct stat *facts);
 void *__wrap_mmap(void *at, size_t size, int protection, int flags, int fd, off_t offset);
@@ -153,6 +157,16 @@ int __wrap_renameat(int from_directory, const char *from, int to_directory, cons
 int __wrap_link(const char *from, const char *to)
 {
     return strikes("link") ? -1 : __real_link(from, to);
+}
+
+int __wrap_linkat(int from_directory, const char *from, int to_directory, const char *to, int flags)
+{
+    return strikes("link") ? -1 : __real_linkat(from_directory, from, to_directory, to, flags);
+}
+
+int __wrap_mkdirat(int directory, const char *path, mode_t mode)
+{
+    return strikes("mkdir") ? -1 : __real_mkdirat(directory, path, mode);
 }
 
 int __wrap_mkdir(const char *path, mode_t mode)

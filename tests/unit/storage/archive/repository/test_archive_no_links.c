@@ -13,15 +13,19 @@
 #include "tests/lib/archive/repository_contract.h"
 #include "tests/lib/base/scratch.h"
 
-/* What the linker calls in the place of link(). */
-int __wrap_link(const char *from, const char *to);
+/* What the linker calls in the place of linkat(). */
+int __wrap_linkat(int from_directory, const char *from, int to_directory, const char *to,
+                  int flags);
 
 static int link_errno;
 
-int __wrap_link(const char *from, const char *to)
+int __wrap_linkat(int from_directory, const char *from, int to_directory, const char *to, int flags)
 {
+    (void)from_directory;
     (void)from;
+    (void)to_directory;
     (void)to;
+    (void)flags;
     errno = link_errno;
     return -1;
 }
