@@ -31,6 +31,16 @@ groups:
           summary: No node has a leader, or all nodes are unreachable, so clients cannot write.
           runbook_url: docs/runbooks.md#holdfastdown
 
+      # The inner max allows for a node that is scraped twice.
+      - alert: HoldfastSeveralClusters
+        expr: count by (job, namespace) (max by (job, namespace, instance) (holdfast_raft_is_leader) == 1) > 1
+        for: 2m
+        labels:
+          severity: page
+        annotations:
+          summary: The nodes have {{ $value }} leaders, so clients write to different clusters.
+          runbook_url: docs/runbooks.md#holdfastseveralclusters
+
       - alert: HoldfastRefusesWrites
         expr: max by (job, namespace) (holdfast_storage_full) == 1
         labels:

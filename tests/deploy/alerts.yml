@@ -156,6 +156,20 @@ tests:
       - {expr: *firing, eval_time: 24m, exp_samples: []}
       - {expr: *firing, eval_time: 26m, exp_samples: [{labels: '{alertname="HoldfastArchiveSpaceLow"}', value: 1}]}
 
+  - name: HoldfastSeveralClusters, but not for a handover, a second scrape, or another job or namespace
+    interval: 15s
+    input_series:
+      - {series: 'up{job="holdfast"}', values: '1x60'}
+      - {series: 'holdfast_raft_is_leader{job="holdfast",instance="a"}', values: '1x60'}
+      - {series: 'holdfast_raft_is_leader{job="holdfast",instance="a",service="peers"}', values: '1x60'}
+      - {series: 'holdfast_raft_is_leader{job="holdfast",instance="b"}', values: '1x3 0x35 1x20'}
+      - {series: 'holdfast_raft_is_leader{job="holdfast",namespace="two",instance="c"}', values: '1x60'}
+      - {series: 'holdfast_raft_is_leader{job="holdfast-two",instance="d"}', values: '1x60'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 45s, exp_samples: []}
+      - {expr: *firing, eval_time: 11m45s, exp_samples: []}
+      - {expr: *firing, eval_time: 12m, exp_samples: [{labels: '{alertname="HoldfastSeveralClusters"}', value: 1}]}
+
   - name: HoldfastArchiveRetentionShort
     interval: 15s
     input_series:

@@ -10,8 +10,11 @@ struct report {
     struct cli *cli;
     int url_width;
     json_t *steps;
-    size_t n_failed;    /* Endpoints. */
-    enum cli_exit code; /* Of the first failure, whose cause is in cli->error. */
+    size_t n_failed;             /* Endpoints. */
+    enum cli_exit code;          /* Of the first failure, whose cause is in cli->error. */
+    const struct address *first; /* The first endpoint that passed, or NULL. */
+    size_t n_same;               /* Endpoints that are known to be in its cluster. */
+    struct buffer others;        /* The URLs of those that are known not to be. */
 };
 
 /* At once: the next step may take long. */
@@ -62,6 +65,64 @@ static bool run_step(struct report *report, struct check *check, const struct ch
     return code == CLI_OK;
 }
 
+/* Read the session of @check through another endpoint. */
+static enum cli_exit read_through(const struct check *check, const struct address *address)
+{
+    struct endpoints endpoint = check->endpoint;
+    struct cli cli = {.options = check->cli.options};
+    struct client_request request;
+    json_t *session;
+    enum cli_exit code;
+
+    endpoint.list[0] = *address;
+    cli.client = client_open(&endpoint, cli.options->timeout_ms);
+    request = cli_request(&cli, "GET", "sessions/", check->name);
+    code = cli_send_for_json(&cli, &request, &session, NULL);
+    client_close(cli.client);
+    if (code == CLI_OK) {
+        json_decref(session);
+    }
+    return code;
+}
+
+/* Unlike a comparison of cluster ids, this needs no further right, and also finds clones. */
+static void compare_cluster(struct report *report, const struct check *check,
+                            const struct address *address)
+{
+    const enum cli_exit code = report->first == NULL ? CLI_OK : read_through(check, report->first);
+    char url[ADDRESS_URL_BYTES];
+
+    if (report->first == NULL) {
+        report->first = address;
+    }
+    if (code == CLI_OK) {
+        report->n_same++;
+    } else if (code == CLI_NOT_FOUND) {
+        buffer_append_format(&report->others, "%s%s", report->others.size > 0 ? ", " : "",
+                             address_format_url(address, url));
+    }
+}
+
+static json_t *one_cluster_json(const struct report *report)
+{
+    if (report->others.size > 0) {
+        return json_false();
+    }
+    return report->n_same == report->cli->options->endpoints.count ? json_true() : json_null();
+}
+
+static void warn_of_other_clusters(const struct report *report)
+{
+    char url[ADDRESS_URL_BYTES];
+
+    if (report->others.size > 0) {
+        cli_warn("the endpoints belong to different clusters: %s does not have the data that was "
+                 "written through %.*s",
+                 address_format_url(report->first, url), (int)report->others.size,
+                 (const char *)report->others.data);
+    }
+}
+
 static bool check_endpoint(struct report *report, const struct address *address)
 {
     static const struct check_step clean_up = {"clean up", check_clean_up};
@@ -77,6 +138,9 @@ static bool check_endpoint(struct report *report, const struct address *address)
     for (const struct check_step *step = check_steps;
          is_good && step->name != NULL && interruption_check(NULL) == STATUS_OK; step++) {
         is_good = run_step(report, &check, step);
+    }
+    if (is_good && interruption_check(NULL) == STATUS_OK) {
+        compare_cluster(report, &check, address);
     }
     if (check.has_session) {
         is_good = run_step(report, &check, &clean_up) && is_good;
@@ -116,8 +180,11 @@ static enum cli_exit run_check(struct cli *cli)
     }
     if (cli->options->as_json) {
         (void)json_object_set_new(json, "ok", json_boolean(report.code == CLI_OK));
+        (void)json_object_set_new(json, "one_cluster", one_cluster_json(&report));
         cli_print_json(cli, json);
     }
+    warn_of_other_clusters(&report);
+    buffer_close(&report.others);
     json_decref(json);
     return report.code;
 }
@@ -134,6 +201,10 @@ const struct cli_command cli_check_commands[] = {
             "line per step, and fails with the cause of "
             "the first failed step. Requires the write right for the namespace. --timeout "
             "applies to each step.\n"
+            "\n"
+            "Warns if the endpoints belong to different clusters, without changing the exit "
+            "status. In JSON, one_cluster is then false; it is null if an endpoint could not be "
+            "compared.\n"
             "\n"
             "Examples:\n"
             "  holdfast check\n"

@@ -89,6 +89,7 @@ static void it_passes_through_each_node_and_leaves_nothing(void **state)
                                  "check -n smoke -o json -e 127.0.0.1:%u,127.0.0.1:%u,127.0.0.1:%u",
                                  port(0), port(1), port(2)));
     assert_steps(ALL_STEPS ALL_STEPS ALL_STEPS);
+    assert_true(json_is_true(json_object_get(f.cli.told, "one_cluster")));
     assert_true(
         command_line_run(&f.cli, "check -n smoke -e '%s'", f.cluster.nodes[1].data_directory));
     assert_true(command_line_has(&f.cli, "api.sock  clean up  ok"));
@@ -163,6 +164,7 @@ static void a_wrong_endpoint_is_named_with_its_cause(void **state)
                                       is_silent ? "-t 8s" : "", stub_server_url(server), port(0)));
         stub_server_close(server);
         assert_steps(servers[i].steps);
+        assert_true(json_is_null(json_object_get(f.cli.told, "one_cluster")));
         assert_true(command_line_has(&f.cli, servers[i].cause));
     }
     f.n_unfinished--;

@@ -122,3 +122,18 @@ def test_adding_a_node_that_is_forming_another_cluster(three):
     sh.stop_node()
     sh.join("--join $HOLDFAST_ENDPOINTS")
     sh.run(f"{READY}; holdfast member list | has $N")
+
+
+def test_check_warns_of_different_clusters(sh):
+    sh.run(
+        "holdfast snapshot save image; holdfast restore image --data-dir $N --name $N $ADDRESSES"
+    )
+    sh.join("")
+    sh.run(READY)
+    first, second = sh.env["HOLDFAST_ENDPOINTS"], f"http://{sh.env['API']}"
+    warning = f"clusters: {first} does not have the data that was written through {second}"
+
+    assert sh.run(f"holdfast check -e {first},{second},{first}").rstrip().endswith(warning)
+    result = sh.json(f"holdfast check -e {first},{second} -o json 2>warnings")
+    assert (result["ok"], result["one_cluster"], len(result["steps"])) == (True, False, 18)
+    assert "different clusters" not in sh.run(f"holdfast check -e {second},{second}")
