@@ -17,6 +17,7 @@ libstorage_a_SOURCES = \
 	storage/archive/archiver/archiver_private.h \
 	storage/archive/archiver/archiver_prune.c \
 	storage/archive/archiver/archiver_removed.c \
+	storage/archive/archiver/archiver_retention.c \
 	storage/archive/archiver/archiver_space.c \
 	storage/archive/archiver/archiver_turn.c \
 	storage/archive/archiver/chain_state.c storage/archive/archiver/chain_state.h \
@@ -40,6 +41,7 @@ libstorage_a_SOURCES = \
 	storage/archive/backup/prune.c storage/archive/backup/prune.h \
 	storage/archive/backup/repository_open.c storage/archive/backup/repository_open.h \
 	storage/archive/backup/retention.c storage/archive/backup/retention.h \
+	storage/archive/backup/retention_delay.c storage/archive/backup/retention_delay.h \
 	storage/archive/feed/chain_reader.c storage/archive/feed/chain_reader.h \
 	storage/archive/feed/feed.c storage/archive/feed/feed.h \
 	storage/archive/feed/feed_private.h storage/archive/feed/feed_source.c \
@@ -256,6 +258,7 @@ unit_tests += \
 	tests/unit/storage/archive/backup/test_archive_merge \
 	tests/unit/storage/archive/backup/test_archive_merge_faults \
 	tests/unit/storage/archive/backup/test_large_fulls \
+	tests/unit/storage/archive/backup/test_retention_delay \
 	tests/unit/storage/archive/mirror/test_mirror_batch \
 	tests/unit/storage/archive/mirror/test_mirror_columns \
 	tests/unit/storage/archive/mirror/test_mirror_source \

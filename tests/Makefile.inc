@@ -230,6 +230,7 @@ cluster_tests = \
 	tests/cluster/backup/test_archive_writers \
 	tests/cluster/backup/test_export \
 	tests/cluster/backup/test_join_from_archive \
+	tests/cluster/backup/test_lowered_retention \
 	tests/cluster/backup/test_mirror \
 	tests/cluster/backup/test_mirror_roles \
 	tests/cluster/backup/test_namespace_restore \
@@ -263,6 +264,8 @@ tests_cluster_api_test_move_SOURCES = tests/cluster/api/test_move.c $(CLIENT) $(
 tests_cluster_api_test_users_SOURCES = tests/cluster/api/test_users.c $(CLIENT) $(STREAM_CLIENT)
 tests_cluster_backup_test_export_SOURCES = \
 	tests/cluster/backup/test_export.c tests/lib/archive/mirror_rows_node.c
+tests_cluster_backup_test_lowered_retention_LDFLAGS = \
+	$(AM_LDFLAGS) -Wl,--wrap=files_space,--wrap=view_removed_members
 tests_cluster_backup_test_mirror_SOURCES = \
 	tests/cluster/backup/test_mirror.c tests/lib/archive/mirror_rows_node.c
 tests_cluster_backup_test_mirror_roles_SOURCES = \
@@ -311,7 +314,8 @@ faults_scripts = \
 	tests/faults/platform/test_repair \
 	tests/faults/platform/test_repair_upgrade \
 	tests/faults/platform/test_replace \
-	tests/faults/platform/test_resource_limits
+	tests/faults/platform/test_resource_limits \
+	tests/faults/platform/test_retention
 
 interop_programs = \
 	tests/interop/test_pgbouncer \

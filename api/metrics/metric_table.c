@@ -271,6 +271,10 @@ const struct metric metric_table[] = {
     {"holdfast_archive_retention_target_seconds", "gauge", METRIC_ARCHIVES,
      VALUE(archives[0].status.forecast.retention_target_ms), .divisor = 1000,
      .labels = "repository", .help = "The setting --archive-retention."},
+    {"holdfast_archive_retention_applied_seconds", "gauge", METRIC_ARCHIVES,
+     VALUE(archives[0].status.retention.applied_ms), .divisor = 1000, .labels = "repository",
+     .help = "The retention that applies: more than --archive-retention while a lower setting is "
+             "delayed."},
     {"holdfast_archive_missing_space_bytes", "gauge", METRIC_ARCHIVES,
      VALUE(archives[0].missing_bytes), .labels = "repository",
      .help = "Estimated disk space that is missing for the next full backup; 0 if it fits."},

@@ -158,6 +158,17 @@ groups:
           summary: The archive of {{ $labels.instance }} has room for only {{ $value | humanizeDuration }} of backups.
           runbook_url: docs/runbooks.md#holdfastarchiveretentionshort
 
+      - alert: HoldfastArchiveRetentionLowered
+        expr: |
+          max without (repository) (holdfast_archive_retention_applied_seconds)
+          > max without (repository) (holdfast_archive_retention_target_seconds)
+        for: 15m
+        labels:
+          severity: ticket
+        annotations:
+          summary: The retention of {{ $labels.instance }} was lowered from {{ $value | humanizeDuration }}, so backups will be deleted.
+          runbook_url: docs/runbooks.md#holdfastarchiveretentionlowered
+
       - alert: HoldfastRestoreSlow
         expr: |
           max by (job, namespace, repository) (

@@ -54,6 +54,15 @@ uint64_t node_reached_ms(void *data)
     return time_ms;
 }
 
+bool node_is_time_current(void *data)
+{
+    struct node_status *status = get_status(data);
+    const bool is_current = status->majority_ms != 0 && !status->is_time_held;
+
+    free(status);
+    return is_current;
+}
+
 static bool is_chosen(struct node *node, enum target_kind kind, const char *url)
 {
     struct node_status *status = get_status(node);

@@ -145,6 +145,7 @@ static enum status open_archive(struct node_storage *storage, struct error *erro
                 .is_substitute = storage->options.is_substitute,
                 .is_behind = storage->options.is_behind,
                 .time_ms = storage->options.time_ms,
+                .is_time_current = storage->options.is_time_current,
             },
     };
 

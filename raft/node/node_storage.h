@@ -36,6 +36,7 @@ struct node_storage_options {
     bool (*is_mirroring)(void *data, const char *url); /* ... and of the mirror. */
     bool (*is_behind)(void *data);
     uint64_t (*time_ms)(void *data);
+    bool (*is_time_current)(void *data);
 };
 
 struct node_storage {

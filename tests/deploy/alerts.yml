@@ -182,6 +182,17 @@ tests:
       - {expr: *firing, eval_time: 24m, exp_samples: []}
       - {expr: *firing, eval_time: 26m, exp_samples: [{labels: '{alertname="HoldfastArchiveRetentionShort"}', value: 1}]}
 
+  - name: HoldfastArchiveRetentionLowered
+    interval: 15s
+    input_series:
+      - {series: 'up{job="holdfast"}', values: '1x160'}
+      - {series: 'holdfast_archive_retention_applied_seconds{job="holdfast",instance="a",repository="0"}', values: '7776000x119 2592000x40'}
+      - {series: 'holdfast_archive_retention_target_seconds{job="holdfast",instance="a",repository="0"}', values: '7776000x39 2592000x120'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 24m, exp_samples: []}
+      - {expr: *firing, eval_time: 26m, exp_samples: [{labels: '{alertname="HoldfastArchiveRetentionLowered"}', value: 1}]}
+      - {expr: *firing, eval_time: 31m, exp_samples: []}
+
   - name: HoldfastRestoreSlow
     interval: 15s
     input_series:

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/text/quantity.h"
+#include "base/text/timestamp.h"
 
 #define MINUTE_MS (60 * QUANTITY_SECOND)
 
@@ -106,6 +107,52 @@ static bool find_exposed(const struct archiver_status *statuses, size_t n, char 
     return false;
 }
 
+/* A shared repository is named first. Without --cluster, the command would also prune the other
+ * clusters in it. */
+static bool find_lowered(const struct archiver_status *statuses, size_t n, char *text)
+{
+    const struct archiver_status *found = NULL;
+    char date[TIMESTAMP_BYTES];
+    unsigned long long days;
+
+    for (size_t i = 0; i < n; i++) {
+        if (statuses[i].retention.until_ms != 0 && (found == NULL || found->is_local)) {
+            found = &statuses[i];
+        }
+    }
+    if (found == NULL) {
+        return false;
+    }
+    days = found->forecast.retention_target_ms / RETENTION_DAY_MS;
+    timestamp_format(found->retention.until_ms, date);
+    (void)snprintf(text, ARCHIVE_WARNING_BYTES,
+                   "--archive-retention was lowered from %llu to %llu days, so older backups in %s "
+                   "may be deleted from %s: correct the setting, or to delete them now, run "
+                   "holdfast archive prune '%s' --cluster %s --retention %llu%s --yes",
+                   found->retention.applied_ms / RETENTION_DAY_MS, days, found->url, date,
+                   found->url, found->retention.cluster_id, days,
+                   found->is_encrypted ? " --archive-key-file FILE" : "");
+    return true;
+}
+
+static bool find_differing(const struct archiver_status *statuses, size_t n, char *text)
+{
+    for (size_t i = 0; i < n; i++) {
+        const uint64_t marked_ms = statuses[i].retention.marked_ms;
+        const uint64_t own_ms = statuses[i].forecast.retention_target_ms;
+
+        if (statuses[i].activity == ARCHIVER_STANDBY && marked_ms != 0 && marked_ms < own_ms) {
+            (void)snprintf(text, ARCHIVE_WARNING_BYTES,
+                           "--archive-retention is %llu days on this node, but %llu days on the "
+                           "node that writes to %s: give all nodes the same setting",
+                           own_ms / RETENTION_DAY_MS, marked_ms / RETENTION_DAY_MS,
+                           statuses[i].url);
+            return true;
+        }
+    }
+    return false;
+}
+
 static const struct {
     const char *code;
     bool (*find)(const struct archiver_status *statuses, size_t n, char *text);
@@ -114,6 +161,8 @@ static const struct {
     [ARCHIVE_WARNING_RETENTION] = {"archive-retention-short", find_retention},
     [ARCHIVE_WARNING_RESTORE] = {"restore-slow", find_restore},
     [ARCHIVE_WARNING_EXPOSED] = {"archive-unprotected", find_exposed},
+    [ARCHIVE_WARNING_LOWERED] = {"archive-retention-lowered", find_lowered},
+    [ARCHIVE_WARNING_DIFFERS] = {"archive-retention-differs", find_differing},
 };
 
 const char *archive_warning_code(enum archive_warning warning)

@@ -10,10 +10,12 @@ enum archive_warning {
     ARCHIVE_WARNING_RETENTION, /* No repository has room for the configured number of days. */
     ARCHIVE_WARNING_RESTORE,   /* A restore from a repository would exceed the target. */
     ARCHIVE_WARNING_EXPOSED,   /* New writes cannot be restored before the next full backup. */
+    ARCHIVE_WARNING_LOWERED,   /* A lower retention is going to delete backups. */
+    ARCHIVE_WARNING_DIFFERS,   /* The node that archives has a lower retention than this one. */
     ARCHIVE_WARNINGS
 };
 
-#define ARCHIVE_WARNING_BYTES 640u
+#define ARCHIVE_WARNING_BYTES 1024u
 
 /* The word for programs. */
 const char *archive_warning_code(enum archive_warning warning);

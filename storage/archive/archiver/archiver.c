@@ -48,6 +48,7 @@
 #define PRUNE_MS        (3600ull * 1000)
 #define VERIFY_MS       (24ull * 3600 * 1000)
 #define FIRST_VERIFY_MS (3600ull * 1000) /* A node that is started every day verifies too. */
+#define MARK_MS         60000u
 #define STAND_IN_MS     180000u
 #define STAND_IN_FOR_MS 600000u /* Then it is looked whether the other one does it. */
 
@@ -138,6 +139,8 @@ static enum status watch_other(struct archiver *archiver, struct error *error)
     chain_state_note(&archiver->chain, CHAIN_FORGOTTEN);
     archiver->jobs.test_failure[0] = '\0'; /* The other one tries. */
     archiver->jobs.full_failure[0] = '\0';
+    archiver->marks.was_full = false;
+    archiver->marks.skips_delay = false;
     archiver_give_up_merge(archiver);
     /* A turn that skips the check would count as a recovery. */
     if (archiver->n_retries > 0 || clock_ms() >= archiver->watch_due_ms) {
@@ -184,6 +187,9 @@ static void fail(struct archiver *archiver, enum status status, const struct err
     if (archiver->n_retries++ == 0 || strcmp(archiver->status.error, error->text) != 0) {
         log_warn("archive", "archiving paused, will retry repository=%s: %s", archiver->status.url,
                  error->text);
+    }
+    if (status == STATUS_DISK_FULL) {
+        archiver_note_no_space(archiver, repository_is_full(archiver->repository));
     }
     /* Incremental backups need the space first, and another history gets no full backup. A copy
      * that waits for this repository would also hold up the node's other archivers. */
@@ -331,6 +337,7 @@ static void fill_in_defaults(struct archiver_options *options)
     schedule->stand_in_ms = schedule->stand_in_ms == 0 ? STAND_IN_MS : schedule->stand_in_ms;
     schedule->verify_ms = schedule->verify_ms == 0 ? VERIFY_MS : schedule->verify_ms;
     schedule->merge_ms = schedule->merge_ms == 0 ? MERGE_RANGE_MS : schedule->merge_ms;
+    schedule->mark_ms = schedule->mark_ms == 0 ? MARK_MS : schedule->mark_ms;
     if (retention->deltas_ms == 0 && retention->fulls_ms == 0) {
         uint64_t max_bytes = retention->max_bytes;
 
@@ -390,6 +397,7 @@ static enum status start(struct archiver *archiver, struct error *error)
         (struct archiver_forecast){.retention_ms = archiver->options.retention.deltas_ms,
                                    .retention_target_ms = archiver->options.retention.deltas_ms,
                                    .restore_target_ms = archiver->options.restore_target_ms};
+    archiver->status.retention.applied_ms = archiver->options.retention.deltas_ms;
     archiver_count_catalog(archiver);
     (void)snprintf(archiver->status.url, sizeof archiver->status.url, "%s",
                    repository_url(archiver->repository)); /* Cut, it still says which. */
@@ -412,6 +420,7 @@ enum status archiver_open(const struct archiver_options *options, struct archive
     (void)snprintf(copy_name, sizeof copy_name, "/verified-%u", options->number); /* Fits. */
     opened->jobs.copy_directory = files_join(options->work_directory, copy_name);
     opened->jobs.lock_fd = -1;
+    opened->marks.settled_ms = archiver_later(clock_ms(), opened->options.schedule.mark_ms);
     opened->job_activity = ARCHIVER_IDLE;
     opened->random = (unsigned)clock_ms() ^ (unsigned)getpid();
     opened->full_early_ms =

@@ -29,6 +29,8 @@ struct archiver_schedule {
     /* Deltas become one object when they are so old, and so long together, by the cluster's time;
      * UINT64_MAX: never. MERGE_RANGE_MS. */
     uint64_t merge_ms;
+    /* A changed retention is recorded so long after the start, or after a failure: 60 s. */
+    uint64_t mark_ms;
 };
 
 struct archiver_options {
@@ -63,6 +65,8 @@ struct archiver_options {
     /* Likewise: a time that cluster time has reached, or 0. Backups are dated and expire by it, so
      * that one wrong clock removes nothing. May be NULL. */
     uint64_t (*time_ms)(void *data);
+    /* Likewise: that time runs, and is not held. May be NULL. */
+    bool (*is_time_current)(void *data);
     void *turn_data;
     /* The archiver's thread, every now and then: archiver_needs_after() may have changed. May be
      * NULL. */
@@ -113,6 +117,14 @@ struct archiver_forecast {
     uint64_t restore_target_ms;
 };
 
+/* How the chain's retention differs from the setting, forecast.retention_target_ms. */
+struct archiver_retention {
+    uint64_t applied_ms; /* More than the setting while that is delayed, ... */
+    uint64_t until_ms;   /* ... at least until this cluster time; else 0. */
+    uint64_t marked_ms;  /* The setting that a writer recorded last; 0: none did. */
+    char cluster_id[NAMES_CLUSTER_BYTES + 1];
+};
+
 /* Why the newest writes cannot be restored until the next full backup is complete. */
 enum archiver_exposure { ARCHIVER_PROTECTED, ARCHIVER_RESTORED, ARCHIVER_DAMAGED };
 
@@ -146,6 +158,7 @@ struct archiver_status {
     uint64_t forgets_after_ms;
     uint64_t restore_ms;           /* That a restore of all of it would take, about. */
     struct archiver_forecast forecast;
+    struct archiver_retention retention;
     /* The last restore that was tried and gave what it should. */
     uint64_t verified_ms; /* In cluster time; 0: none is known. */
     uint64_t verified_revision;

@@ -46,6 +46,7 @@ static uint64_t forgets_after_ms(const struct archiver *archiver)
     uint64_t kept_ms =
         retention->deltas_ms > retention->fulls_ms ? retention->deltas_ms : retention->fulls_ms;
 
+    kept_ms = archiver->marks.kept_ms > kept_ms ? archiver->marks.kept_ms : kept_ms;
     return options->schedule.full_ms + kept_ms + retention->grace_ms + options->schedule.prune_ms +
            (archiver->is_large ? 2 * archiver->status.restore_ms : 0);
 }
@@ -120,6 +121,7 @@ enum status archiver_load_catalog(struct archiver *archiver, struct error *error
     archiver_unlock(archiver);
     chain_state_note(&archiver->chain, CHAIN_LOADED);
     archiver_note_losses(archiver, &last_full);
+    archiver_note_retention(archiver);
     return STATUS_OK;
 }
 

@@ -247,6 +247,9 @@ enum status archiver_finish_job(struct archiver *archiver, struct error *error)
     job_close(jobs->running);
     jobs->running = NULL;
     jobs->in_use_index = 0;
+    if (result.status == STATUS_DISK_FULL) {
+        archiver_note_no_space(archiver, result.is_repository_full);
+    }
     if (result.has_damage) {
         archiver_note_damage(archiver, 0, result.error.text);
     }
@@ -395,6 +398,9 @@ void archiver_start_job(struct archiver *archiver)
 
         if (status == STATUS_END || archiver_is_canceled(archiver)) {
             return;
+        }
+        if (status == STATUS_DISK_FULL) {
+            archiver_note_no_space(archiver, false);
         }
         if (status != STATUS_OK || launch(archiver, &error) != STATUS_OK) {
             fail_job(archiver, &error);

@@ -42,6 +42,15 @@ struct archiver_jobs {
     char full_failure[ERROR_MAX_TEXT];
 };
 
+/* The retention marks, and the delay that follows from them. */
+struct archiver_marks {
+    uint64_t settled_ms; /* No change is recorded before this time, ... */
+    uint64_t retry_ms;   /* ... and nothing at all before this one. */
+    uint64_t kept_ms;    /* The longest retention whose backups may still exist. */
+    bool was_full;       /* The repository had no space since the last turn. */
+    bool skips_delay;    /* Until the pruning that follows from that is complete. */
+};
+
 struct archiver {
     struct archiver_options options;
     char *url;
@@ -67,6 +76,7 @@ struct archiver {
     uint64_t stand_in_until_ms; /* Another node should archive, and does not. */
     uint64_t verify_due_ms;
     struct archiver_jobs jobs;
+    struct archiver_marks marks;
     bool is_large; /* The state exceeds options.large_bytes. */
     struct forecast_sizes sizes;
     struct forecast_restore restore;
@@ -224,6 +234,17 @@ MUST_USE enum status archiver_remove_planned(struct archiver *archiver, const ch
                                              const struct catalog *catalog,
                                              const struct retention_plan *plan,
                                              struct prune_totals *totals, struct error *error);
+
+/* archiver_retention.c */
+
+/* The setting, or a higher retention that still applies. */
+struct retention_policy archiver_policy(const struct archiver *archiver);
+/* Update the status from the catalog's marks. */
+void archiver_note_retention(struct archiver *archiver);
+/* A turn or a job has failed with STATUS_DISK_FULL. */
+void archiver_note_no_space(struct archiver *archiver, bool is_repository_full);
+/* Before pruning: record a changed setting, and skip its delay if the repository is full. */
+void archiver_update_retention(struct archiver *archiver, bool is_chosen);
 
 /* archiver_removed.c */
 

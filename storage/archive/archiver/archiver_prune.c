@@ -111,7 +111,7 @@ static void note_pruned(struct archiver *archiver, uint64_t before)
 
 static enum status prune_to(struct archiver *archiver, uint64_t max_bytes, struct error *error)
 {
-    struct retention_policy policy = archiver->options.retention;
+    struct retention_policy policy;
     struct retention_plan plan;
     uint64_t before;
     bool has_more;
@@ -124,6 +124,7 @@ static enum status prune_to(struct archiver *archiver, uint64_t max_bytes, struc
         return status;
     }
     before = archiver->catalog.bytes;
+    policy = archiver_policy(archiver);
     policy.max_bytes = max_bytes;
     policy.in_use_index = archiver->jobs.in_use_index;
     policy.has_no_writer = archiver->is_local && archiver->jobs.running == NULL;
@@ -139,6 +140,7 @@ static enum status prune_to(struct archiver *archiver, uint64_t max_bytes, struc
         archiver->prune_due_ms = clock_ms();
         archiver->prunes_on = true;
     }
+    archiver->marks.skips_delay = archiver->marks.skips_delay && has_more;
     retention_plan_close(&plan);
     return status;
 }

@@ -35,6 +35,7 @@ static enum status list_removed(struct store *store, struct buffer *ids, struct 
 
 static enum status prune_chain(struct archiver *archiver, uint64_t id, struct error *error)
 {
+    const struct retention_policy policy = archiver_policy(archiver);
     char base[NAMES_BASE_BYTES];
     struct retention_plan plan;
     struct catalog catalog;
@@ -48,9 +49,8 @@ static enum status prune_chain(struct archiver *archiver, uint64_t id, struct er
     if (status != STATUS_OK) {
         return status;
     }
-    if (retention_plan_abandoned(&catalog, &archiver->options.retention,
-                                 archiver->status.last_full.index, archiver_time_ms(archiver),
-                                 &plan)) {
+    if (retention_plan_abandoned(&catalog, &policy, archiver->status.last_full.index,
+                                 archiver_time_ms(archiver), &plan)) {
         log_info("archive",
                  "removing the expired backups of a removed member repository=%s "
                  "id={member_id}%016" PRIx64,

@@ -219,6 +219,7 @@ enum status archiver_take_turn(struct archiver *archiver, const struct archiver_
     if (status != STATUS_OK || archiver->chain.ahead_since_ms != 0) {
         return status;
     }
+    archiver_update_retention(archiver, turn->is_chosen);
     status = archiver_prune_when_due(archiver, error); /* First: it may make room for the rest. */
     if (status == STATUS_OK) {
         status = archiver_forecast(archiver, error);

@@ -339,6 +339,7 @@ static enum status work(struct job *job, struct error *error)
     } else {
         status = test_restore(job, error);
     }
+    job->result.is_repository_full = repository_is_full(job->repository);
     repository_close(job->repository);
     return status;
 }

@@ -38,6 +38,7 @@ struct job_result {
     enum status status;
     struct error error;
     bool has_damage; /* It failed because a backup that the newest point needs is unusable. */
+    bool is_repository_full;
     char full_directory[NAMES_BYTES];       /* Of the backup that was restored or created. */
     struct names_verification verification; /* Of a restore; it is recorded in the repository. */
 };

@@ -91,6 +91,12 @@ static void add_full_object(struct loading *loading, const struct names_parsed *
     }
 }
 
+void catalog_add_retention(struct catalog *catalog, const struct names_retention *mark)
+{
+    catalog->retentions = grow(catalog->retentions, catalog->n_retentions, sizeof *mark);
+    catalog->retentions[catalog->n_retentions++] = *mark;
+}
+
 static bool on_object(void *data, const struct repository_object *object)
 {
     struct loading *loading = data;
@@ -110,6 +116,8 @@ static bool on_object(void *data, const struct repository_object *object)
         loading->verified[loading->n_verified].verified = parsed.verification;
         memcpy(loading->verified[loading->n_verified++].directory, parsed.full_directory,
                sizeof parsed.full_directory);
+    } else if (parsed.kind == NAMES_RETENTION) {
+        catalog_add_retention(catalog, &parsed.retention);
     } else if (parsed.kind == NAMES_PARENT) {
         loading->lists_parent = true;
     } else if (parsed.kind == NAMES_DELTA) {
@@ -488,6 +496,7 @@ void catalog_close(struct catalog *catalog)
     free(catalog->deltas);
     free(catalog->merged);
     free(catalog->orphans);
+    free(catalog->retentions);
     *catalog = (struct catalog){.n_fulls = 0};
 }
 
@@ -520,7 +529,8 @@ static bool on_any_object(void *data, const struct repository_object *object)
     struct bases *bases = data;
     struct names_parsed parsed;
 
-    if (names_parse(object->name, &parsed) && strcmp(parsed.base, bases->last) != 0) {
+    if (names_parse(object->name, &parsed) && parsed.kind != NAMES_RETENTION &&
+        strcmp(parsed.base, bases->last) != 0) {
         memcpy(bases->last, parsed.base, sizeof parsed.base);
         bases->cb(bases->data, parsed.base);
     }

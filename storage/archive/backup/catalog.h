@@ -62,6 +62,8 @@ struct catalog {
     /* What is wrong with what comes last, merged or not; "": nothing. */
     char end_damage[ERROR_MAX_TEXT];
     uint64_t end_damage_index; /* The highest index that it certainly had; 0: there is none. */
+    struct names_retention *retentions; /* By time. */
+    size_t n_retentions;
     bool has_parent;
     struct parent parent;
     /* Up to where the deltas go, without what is damaged at the end; without any, the newest full,
@@ -85,6 +87,9 @@ MUST_USE enum status catalog_reload(struct repository *repository, const char *b
                                     const struct master_keys *keys, const struct catalog *known,
                                     struct catalog *catalog, struct error *error);
 void catalog_close(struct catalog *catalog); /* It is empty then. */
+
+/* @mark is later than the others. */
+void catalog_add_retention(struct catalog *catalog, const struct names_retention *mark);
 
 /* Bring deltas and merged ones into order and find out what follows from their names: a catalog
  * that is loaded is so; who adds some calls it again. Pure. */

@@ -41,6 +41,16 @@ enum status marks_unpin(struct repository *repository, const char *full_director
     return repository_remove(repository, name, error);
 }
 
+enum status marks_retention(struct repository *repository, const char *base,
+                            const struct names_retention *mark, const char *work_directory,
+                            struct error *error)
+{
+    char name[NAMES_BYTES];
+
+    names_retention(base, mark, name);
+    return create(repository, name, work_directory, error);
+}
+
 struct found {
     char (*names)[NAMES_BYTES];
     size_t n;

@@ -240,6 +240,13 @@ static enum status remove_planned(struct pruning *pruning, struct error *error)
         status = remove_orphan(pruning, catalog->orphans[i].name, error);
         (void)is_held(pruning, &status, error); /* The next one may not be. */
     }
+    for (size_t i = 0; i < plan->n_retentions && status == STATUS_OK; i++) {
+        char name[NAMES_BYTES];
+
+        names_retention(pruning->options->base, &catalog->retentions[i], name);
+        status = remove_one(pruning, name, error);
+        (void)is_held(pruning, &status, error); /* As above. */
+    }
     return status;
 }
 

@@ -220,11 +220,12 @@ bool retention_plan_abandoned(const struct catalog *catalog, const struct retent
     }
     open_plan(catalog, plan);
     plan->n_orphans = catalog->n_orphans;
+    plan->n_retentions = catalog->n_retentions;
     drop_up_to(catalog, UINT64_MAX, plan);
     for (size_t i = 0; i < catalog->n_fulls; i++) {
         drop_full(catalog, i, plan);
     }
-    if (plan->bytes == 0 && plan->n_orphans == 0) {
+    if (plan->bytes == 0 && plan->n_orphans == 0 && plan->n_retentions == 0) {
         retention_plan_close(plan);
         return false;
     }

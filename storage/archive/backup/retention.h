@@ -43,6 +43,7 @@ struct retention_plan {
     enum retention_fate *merged;
     bool *drops_full;
     size_t n_orphans; /* So many of the orphans, from the first. */
+    size_t n_retentions; /* The same of the retention marks. */
     uint64_t bytes;   /* Of all that goes, but for orphans. */
 };
 

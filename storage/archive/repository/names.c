@@ -103,6 +103,12 @@ void names_merged(const char *base, uint64_t first_index, uint64_t last_index, u
                    first_index, last_index, at_most(created_ms, NAMES_MAX_MS));
 }
 
+void names_retention(const char *base, const struct names_retention *mark, char name[NAMES_BYTES])
+{
+    (void)snprintf(name, NAMES_BYTES, "%sretention/%014" PRIu64 "-%05u", base,
+                   at_most(mark->time_ms, NAMES_MAX_MS), mark->days);
+}
+
 /* What is parsed is written again, and compared, so that nothing but what we write is taken. */
 static bool is_same(const char *name, const char *again)
 {
@@ -190,6 +196,19 @@ static bool parse_merged(const char *name, const char *rest, struct names_parsed
     return is_same(name, again) && parsed->last_index >= parsed->index;
 }
 
+static bool parse_retention(const char *name, const char *rest, struct names_parsed *parsed)
+{
+    struct names_retention *mark = &parsed->retention;
+    char again[NAMES_BYTES];
+
+    if (sscanf(rest, "retention/%14" SCNu64 "-%5u", &mark->time_ms, &mark->days) != 2) {
+        return false;
+    }
+    parsed->kind = NAMES_RETENTION;
+    names_retention(parsed->base, mark, again);
+    return is_same(name, again);
+}
+
 bool names_parse(const char *name, struct names_parsed *parsed)
 {
     const char *slash = strchr(name, '/');
@@ -212,7 +231,7 @@ bool names_parse(const char *name, struct names_parsed *parsed)
     }
     if (parse_full(name, rest, parsed) || parse_delta(name, rest, parsed) ||
         parse_merged(name, rest, parsed) || parse_pin(name, rest, parsed) ||
-        parse_verified(name, rest, parsed)) {
+        parse_verified(name, rest, parsed) || parse_retention(name, rest, parsed)) {
         return true;
     }
     parsed->kind = NAMES_OTHER;

@@ -9,6 +9,7 @@
  *   CLUSTER/CHAIN/pins/INDEX-TOKEN           this full is never removed, as long as that is there
  *   CLUSTER/CHAIN/verified/INDEX-TOKEN-WHEN-REVISION-TOOK  a restore from this full was tried, and
  *                                            was right
+ *   CLUSTER/CHAIN/retention/TIME-DAYS        the retention was set then (retention_delay.h)
  *
  * CLUSTER is its UUID, CHAIN is "cluster" or "node-ID", indexes have 20 digits, TOKEN is random, so
  * that nobody ever writes into the full of another. CREATED is the wall clock of who merged, in
@@ -57,6 +58,12 @@ void names_verified(const char *full_directory, const struct names_verification 
 /* What the names of all verifications of the full begin with. */
 void names_verified_prefix(const char *full_directory, char prefix[NAMES_BYTES]);
 
+struct names_retention {
+    uint64_t time_ms; /* Cluster time; 0 in the first mark of a chain. */
+    unsigned days;
+};
+void names_retention(const char *base, const struct names_retention *mark, char name[NAMES_BYTES]);
+
 enum names_kind {
     NAMES_OTHER,
     NAMES_SEGMENT,
@@ -65,7 +72,8 @@ enum names_kind {
     NAMES_MERGED,
     NAMES_PIN,
     NAMES_VERIFIED,
-    NAMES_PARENT
+    NAMES_PARENT,
+    NAMES_RETENTION
 };
 
 struct names_parsed {
@@ -76,6 +84,7 @@ struct names_parsed {
     uint64_t created_ms;              /* the same; else 0. */
     char full_directory[NAMES_BYTES]; /* Also the one that is pinned or verified; "" for a delta. */
     struct names_verification verification;
+    struct names_retention retention;
 };
 
 /* Which object of which chain this is; false: none of an archive. */

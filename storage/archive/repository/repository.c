@@ -50,6 +50,11 @@ bool repository_is_local(const struct repository *repository)
     return repository->is_local;
 }
 
+bool repository_is_full(const struct repository *repository)
+{
+    return repository->is_full;
+}
+
 enum status repository_look(struct repository *repository, struct error *error)
 {
     return repository->kind->look == NULL ? STATUS_OK : repository->kind->look(repository, error);
@@ -67,6 +72,8 @@ static enum status refuse_name(const char *name, struct error *error)
 enum status repository_create(struct repository *repository, const char *name,
                               const struct repository_content *content, struct error *error)
 {
+    enum status status;
+
     if (!repository_is_name(name, false)) {
         return refuse_name(name, error);
     }
@@ -75,7 +82,9 @@ enum status repository_create(struct repository *repository, const char *name,
                          "could not create \"%s\": archive objects are limited to %u MiB", name,
                          REPOSITORY_OBJECT_BYTES >> 20);
     }
-    return repository->kind->create(repository, name, content, error);
+    status = repository->kind->create(repository, name, content, error);
+    repository->is_full = status == STATUS_DISK_FULL;
+    return status;
 }
 
 enum status repository_read(struct repository *repository, const char *name, uint64_t offset,

@@ -44,6 +44,9 @@ bool repository_is_local(const struct repository *repository);
 /* The directory that holds it; NULL: it is on a server. */
 const char *repository_path(const struct repository *repository);
 
+/* Its last attempt to create an object failed with STATUS_DISK_FULL. */
+bool repository_is_full(const struct repository *repository);
+
 /* See, without the network and without changing anything, whether objects could be created now.
  * STATUS_OK for a server. */
 MUST_USE enum status repository_look(struct repository *repository, struct error *error);

@@ -26,6 +26,7 @@ struct repository {
     struct repository_options options; /* Its url: as given, borrowed only by open(). */
     char *url;                         /* To be shown; the kind's own. */
     bool is_local;
+    bool is_full;
     const char *path; /* Of a directory; the kind's own. */
 };
 

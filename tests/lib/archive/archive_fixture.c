@@ -404,7 +404,11 @@ struct master_keys *archive_fixture_use_key(struct archive_fixture *f)
 static bool add_object(void *data, const struct repository_object *object)
 {
     struct archive_fixture_objects *objects = data;
+    struct names_parsed parsed;
 
+    if (names_parse(object->name, &parsed) && parsed.kind == NAMES_RETENTION) {
+        return true;
+    }
     assert_true(objects->n < ARCHIVE_FIXTURE_OBJECTS);
     strcpy(objects->names[objects->n], object->name);
     objects->sizes[objects->n++] = object->size_bytes;

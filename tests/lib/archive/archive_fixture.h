@@ -104,7 +104,7 @@ void archive_fixture_check_chain(struct archive_fixture *f, unsigned n_gaps);
 #define ARCHIVE_FIXTURE_OBJECTS      64u
 #define ARCHIVE_FIXTURE_OBJECT_BYTES (1u << 20) /* No object of these tests is larger. */
 
-/* What is in the repository, by name. */
+/* What is in the repository, by name, except the retention marks, which belong to no backup. */
 struct archive_fixture_objects {
     char names[ARCHIVE_FIXTURE_OBJECTS][NAMES_BYTES];
     uint64_t sizes[ARCHIVE_FIXTURE_OBJECTS];

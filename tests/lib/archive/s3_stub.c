@@ -27,6 +27,7 @@ struct s3_stub {
     pthread_mutex_t mutex;              /* Guards what follows. */
     struct object objects[MAX_OBJECTS]; /* By key. */
     size_t n_objects;
+    struct s3_bucket bucket;
     struct s3_step steps[MAX_STEPS];
     size_t n_steps;
     size_t used;
@@ -291,8 +292,15 @@ static void do_it(struct s3_stub *stub, const struct request *request, enum s3_f
     struct object *object = find(stub, request->key);
 
     reply->status = 200;
+    if (stub->bucket.has_versions && object != NULL) {
+        buffer_append_string(&reply->fields, "x-amz-version-id: 1\r\n");
+    }
     if (strcmp(request->key, "?") == 0) {
         refuse(reply, 404, "NoSuchBucket");
+    } else if (strcmp(request->method, "PUT") == 0 && stub->bucket.is_full) {
+        refuse(reply, 507, "InsufficientStorage");
+    } else if (strcmp(request->method, "DELETE") == 0 && stub->bucket.is_locked) {
+        refuse(reply, 403, "AccessDenied");
     } else if (strcmp(request->method, "PUT") == 0) {
         put_object(stub, request, fault == S3_CARELESS, reply);
     } else if (strcmp(request->method, "DELETE") == 0) {
@@ -410,6 +418,13 @@ void s3_stub_plan(struct s3_stub *stub, const struct s3_step *steps, size_t n)
     memcpy(stub->steps, steps, n * sizeof *steps);
     stub->n_steps = n;
     stub->used = 0;
+    CHECK(pthread_mutex_unlock(&stub->mutex) == 0);
+}
+
+void s3_stub_set_bucket(struct s3_stub *stub, struct s3_bucket bucket)
+{
+    CHECK(pthread_mutex_lock(&stub->mutex) == 0);
+    stub->bucket = bucket;
     CHECK(pthread_mutex_unlock(&stub->mutex) == 0);
 }
 

@@ -5,6 +5,7 @@
 #ifndef HOLDFAST_TESTS_S3_STUB_H
 #define HOLDFAST_TESTS_S3_STUB_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/core/slice.h"
@@ -42,6 +43,14 @@ const char *s3_stub_url(const struct s3_stub *stub);
 /* What becomes of the next requests: @steps (copied; their texts are borrowed) one after the other,
  * @n of them; then it is honest. Only while no request is under way. */
 void s3_stub_plan(struct s3_stub *stub, const struct s3_step *steps, size_t n);
+
+struct s3_bucket {
+    bool has_versions; /* As object lock requires. */
+    bool is_locked;    /* No object can be deleted. */
+    bool is_full;      /* None can be created. */
+};
+/* At any time. */
+void s3_stub_set_bucket(struct s3_stub *stub, struct s3_bucket bucket);
 
 /* How many steps were used up, and how many requests came. */
 size_t s3_stub_used(struct s3_stub *stub);

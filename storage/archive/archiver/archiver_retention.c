@@ -1,0 +1,125 @@
+/* The retention that applies (retention_delay.h), and the marks that record the setting.
+ *
+ * Only the chosen node records a change. So a node that stands in, or was asked for one backup,
+ * never shortens the retention. */
+#include "base/os/clock.h"
+#include "base/os/log.h"
+#include "storage/archive/archiver/archiver_private.h"
+#include "storage/archive/backup/marks.h"
+#include "storage/archive/backup/retention_delay.h"
+
+/* Marks hold whole days. 0: the policy is shorter, and is neither recorded nor delayed. */
+static unsigned setting_days(const struct archiver *archiver)
+{
+    return (unsigned)(archiver->options.retention.deltas_ms / RETENTION_DAY_MS);
+}
+
+static struct retention_delay delay_at(const struct archiver *archiver, uint64_t time_ms)
+{
+    const unsigned days = setting_days(archiver);
+
+    return days == 0 ? (struct retention_delay){.days = 0}
+                     : retention_delay_at(&archiver->catalog, days, time_ms);
+}
+
+static uint64_t at_least_days(uint64_t ms, unsigned days)
+{
+    return ms > days * RETENTION_DAY_MS ? ms : days * RETENTION_DAY_MS;
+}
+
+struct retention_policy archiver_policy(const struct archiver *archiver)
+{
+    const struct retention_delay delay = delay_at(archiver, archiver_time_ms(archiver));
+    struct retention_policy policy = archiver->options.retention;
+
+    if (delay.until_ms != 0 && !archiver->marks.skips_delay) {
+        policy.deltas_ms = at_least_days(policy.deltas_ms, delay.days);
+        policy.fulls_ms = at_least_days(policy.fulls_ms, delay.days);
+    }
+    return policy;
+}
+
+void archiver_note_retention(struct archiver *archiver)
+{
+    const struct catalog *catalog = &archiver->catalog;
+    const uint64_t now_ms = archiver_time_ms(archiver);
+    const uint64_t prune_ms = archiver->options.schedule.prune_ms;
+    const struct retention_delay delay = delay_at(archiver, now_ms);
+    const size_t n = catalog->n_retentions;
+    struct archiver_retention *shown = &archiver->status.retention;
+
+    if (delay.until_ms != 0 && shown->until_ms == 0) {
+        log_warn("archive",
+                 "delaying a lower --archive-retention repository=%s: the setting is "
+                 "{retention_days}%u days, and {applied_days}%u days still apply",
+                 archiver->status.url, setting_days(archiver), delay.days);
+    }
+    /* When a delay has ended, its backups stay until the next pruning. */
+    archiver->marks.kept_ms =
+        delay_at(archiver, now_ms > prune_ms ? now_ms - prune_ms : 0).days * RETENTION_DAY_MS;
+    archiver_lock(archiver);
+    shown->applied_ms = at_least_days(archiver->options.retention.deltas_ms, delay.days);
+    shown->until_ms = delay.until_ms;
+    shown->marked_ms = n == 0 ? 0 : catalog->retentions[n - 1].days * RETENTION_DAY_MS;
+    memcpy(shown->cluster_id, archiver->cluster_id, sizeof shown->cluster_id);
+    archiver_count_catalog(archiver);
+    archiver_unlock(archiver);
+}
+
+/* A lack of space on the node says nothing about a repository elsewhere, and the node's own
+ * repository makes room by itself. */
+void archiver_note_no_space(struct archiver *archiver, bool is_repository_full)
+{
+    if (is_repository_full || (!archiver->is_local && archiver_shares_disk(archiver))) {
+        archiver->marks.was_full = true;
+    }
+}
+
+/* A mark with an old time would shorten the delay. */
+static bool may_record_change(const struct archiver *archiver)
+{
+    const struct archiver_options *options = &archiver->options;
+
+    return clock_ms() >= archiver->marks.settled_ms &&
+           (options->is_time_current == NULL || options->is_time_current(options->data));
+}
+
+/* A failure does not stop the backups. */
+static void record_setting(struct archiver *archiver, bool is_chosen)
+{
+    const unsigned days = setting_days(archiver);
+    struct names_retention mark;
+    struct error error;
+
+    if (days == 0 || !archiver_has_full(archiver) || clock_ms() < archiver->marks.retry_ms ||
+        (archiver->catalog.n_retentions > 0 && !(is_chosen && may_record_change(archiver))) ||
+        !retention_delay_next_mark(&archiver->catalog, days, archiver_time_ms(archiver), &mark)) {
+        return;
+    }
+    if (marks_retention(archiver->repository, archiver->base, &mark, archiver->work_directory,
+                        &error) != STATUS_OK) {
+        log_warn("archive", "could not record --archive-retention, will retry repository=%s: %s",
+                 archiver->status.url, error.text);
+        archiver->marks.retry_ms = archiver_later(clock_ms(), archiver->options.schedule.mark_ms);
+        return;
+    }
+    archiver_lock(archiver);
+    catalog_add_retention(&archiver->catalog, &mark);
+    archiver_unlock(archiver);
+}
+
+void archiver_update_retention(struct archiver *archiver, bool is_chosen)
+{
+    record_setting(archiver, is_chosen);
+    archiver_note_retention(archiver);
+    /* Operators lower the setting to make room, and new backups matter more than old ones. */
+    if (archiver->marks.was_full && is_chosen && archiver->status.retention.until_ms != 0) {
+        log_warn("archive",
+                 "the repository is full, so the lower --archive-retention applies at once "
+                 "repository=%s",
+                 archiver->status.url);
+        archiver->marks.skips_delay = true;
+        archiver->prune_due_ms = 0;
+    }
+    archiver->marks.was_full = false;
+}
