@@ -169,7 +169,8 @@ static enum status check_cluster(const struct mirror_transaction *transaction,
                : error_set(error, STATUS_MISMATCH,
                            "schema \"%s\" contains the mirror of cluster %s, but this is cluster "
                            "%s (a restore creates a new cluster): choose another schema with "
-                           "?schema=NAME, or delete the old mirror with DROP SCHEMA \"%s\" CASCADE",
+                           "?schema=NAME, or, only if that cluster no longer exists, delete its "
+                           "mirror with DROP SCHEMA \"%s\" CASCADE",
                            connection->url->schema, found, transaction->cluster_id,
                            connection->url->schema);
 }
