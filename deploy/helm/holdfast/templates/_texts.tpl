@@ -22,7 +22,7 @@ Then add --set image=REGISTRY/holdfast:{{ .Chart.AppVersion }}
 
 "authoritySecret" is missing: the cluster needs a key to encrypt its connections. Create it once:
 
-    docker run --rm --entrypoint /usr/bin/holdfast {{ .Values.image }} tls new - >authority.pem
+    (umask 077; set -C; docker run --rm --entrypoint /usr/bin/holdfast {{ .Values.image }} tls new - >authority.pem)
     kubectl create secret generic {{ .Release.Name }}-authority -n {{ .Release.Namespace }} --from-file authority.pem
 
 Then add --set authoritySecret={{ .Release.Name }}-authority
