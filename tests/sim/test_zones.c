@@ -159,6 +159,7 @@ static void the_watchdog_takes_precedence_and_a_bad_disk_is_rarely_tried(void **
     unsigned away = 2;
 
     (void)state;
+    cluster_calm(f.cluster); /* An election after a random stall would count as an attempt. */
     while (sim_now_ms(f.sim) < end_ms && !sim_has_failed(f.sim)) {
         cluster_quiet(f.cluster, true);
         cluster_run(f.cluster, 1000);
