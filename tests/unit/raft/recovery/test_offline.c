@@ -128,6 +128,7 @@ static void a_directory_in_use_is_left_alone(void **state)
 static void a_survivor_keeps_its_state_and_its_log(void **state)
 {
     struct offline_fixture *f = *state;
+    const uint64_t began_s = clock_wall_ms() / 1000;
 
     assert_int_equal(offline_fixture_recover(f), STATUS_OK);
     assert_string_equal(f->made.old_cluster_id, OFFLINE_FIXTURE_OLD_CLUSTER);
@@ -136,7 +137,7 @@ static void a_survivor_keeps_its_state_and_its_log(void **state)
     assert_int_equal(f->made.index, OFFLINE_FIXTURE_ENTRIES + 1);
     assert_int_equal(f->made.term, OFFLINE_FIXTURE_TERM + 2);
     assert_true(f->made.revision > f->made.old_revision);
-    assert_true(f->made.revision >= clock_wall_ms() / 1000 << 20);
+    assert_true(f->made.revision >= began_s << 20);
     offline_fixture_check(f, "n2", true);
 }
 
