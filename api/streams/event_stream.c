@@ -295,6 +295,7 @@ static void on_news(struct watch *watch, const struct watch_news *news)
 struct asked {
     struct slice session_id;
     uint64_t last; /* The event that the client has got last. */
+    uint64_t heartbeat_ms;
     bool wants_unfinished;
 };
 
@@ -312,7 +313,8 @@ static enum status read_tasks(struct input *input, bool *wants_unfinished)
 
 static enum status read_request(struct input *input, struct asked *asked)
 {
-    static const char *const names[] = {"after_seq", "tasks", LIVE_BODY_LAST_ID, NULL};
+    static const char *const names[] = {"after_seq", "tasks", "heartbeat_ms", LIVE_BODY_LAST_ID,
+                                        NULL};
     enum status status = input_allow(input, names);
     bool is_given;
 
@@ -322,6 +324,10 @@ static enum status read_request(struct input *input, struct asked *asked)
     }
     if (status == STATUS_OK) {
         status = param_number(input, "after_seq", 0, UINT64_MAX, &asked->last, &is_given);
+    }
+    if (status == STATUS_OK) {
+        status = param_number(input, "heartbeat_ms", LIVE_BODY_LEAST_HEARTBEAT_MS,
+                              LIVE_BODY_MOST_HEARTBEAT_MS, &asked->heartbeat_ms, &is_given);
     }
     if (status == STATUS_OK) {
         status = read_tasks(input, &asked->wants_unfinished);
@@ -354,6 +360,7 @@ static void answer(struct request *request, struct view *view, const struct aske
     stream = memory_new_zeroed(1, sizeof *stream);
     stream->body.write = write_news;
     stream->body.close = close_stream;
+    stream->body.heartbeat_ms = (unsigned)asked->heartbeat_ms;
     stream->watch.on_news = on_news;
     draft_follower_init(&stream->drafts);
     stream->last = asked->last;

@@ -3,7 +3,6 @@
 #include "api/metrics/metrics.h"
 #include "api/thread/reads.h"
 
-#define ALIVE_MS  15000u
 #define RIGHTS_MS 15000u
 /* After an end, so many milliseconds later at the earliest and at the latest a client returns. */
 #define RETURN_MS      1000u
@@ -130,6 +129,14 @@ bool live_body_has_begun(const struct live_body *body)
 
 /* --- The source --- */
 
+static void await_silence(struct live_body *body)
+{
+    unsigned most_ms = body->heartbeat_ms != 0 ? body->heartbeat_ms : LIVE_BODY_MOST_HEARTBEAT_MS;
+
+    deadline_disarm(&body->alive);
+    deadlines_arm(&body->thread->deadlines, &body->alive, spread_ms(most_ms));
+}
+
 static enum status write_news(struct live_body *body)
 {
     struct view *view = reads_view_begin(body->thread->reads);
@@ -170,8 +177,7 @@ static enum body_progress read_body(struct body_source *source, size_t size, str
     }
     body->is_quiet = false;
     if (bytes->size > before) {
-        deadline_disarm(&body->alive);
-        deadlines_arm(&body->thread->deadlines, &body->alive, spread_ms(ALIVE_MS));
+        await_silence(body);
     }
     return body->is_full || body->has_more ? BODY_MORE : BODY_LATER;
 }
@@ -192,7 +198,7 @@ static void on_quiet(struct deadline *deadline)
     struct live_body *body = CONTAINER_OF(deadline, struct live_body, alive);
 
     body->is_quiet = true;
-    deadlines_arm(&body->thread->deadlines, &body->alive, spread_ms(ALIVE_MS));
+    await_silence(body);
     live_body_resume(body);
 }
 
@@ -260,6 +266,9 @@ void live_body_respond(struct live_body *body, struct request *request)
     body->look.on_due = on_look;
     access_grant(request, &body->grant);
     look_later(body);
+    if (body->heartbeat_ms != 0) {
+        buffer_append_format(&body->rest, ":heartbeat %u\n", body->heartbeat_ms);
+    }
     append_return_time(&body->rest);
     begin_answer(&response);
     response.source = &body->source;

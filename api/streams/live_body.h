@@ -17,6 +17,9 @@
 #include "api/http/request.h"
 #include "api/thread/context.h"
 
+#define LIVE_BODY_LEAST_HEARTBEAT_MS 1000u
+#define LIVE_BODY_MOST_HEARTBEAT_MS  15000u /* Also the default. */
+
 /* Embedded in what is followed, zeroed at first. */
 struct live_body {
     /* Set by the owner. */
@@ -25,6 +28,9 @@ struct live_body {
     enum status (*write)(struct live_body *body, struct view *view);
     /* Release the owner's memory. */
     void (*close)(struct live_body *body);
+    /* The longest silence that the client has asked for, or 0. The first line confirms it, so that
+     * the client can tell a dead connection from a proxy that dropped its parameter. */
+    unsigned heartbeat_ms;
     /* In write(): nothing was sent for a while, so a frame would be welcome. Without one, a comment
      * shows that the connection lives. */
     bool is_quiet;

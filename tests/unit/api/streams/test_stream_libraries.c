@@ -92,6 +92,38 @@ static void an_empty_line_comes_only_after_data(void **state)
     f->node->ticket_status = STATUS_OK;
 }
 
+static void expect_heartbeat(struct api_fixture *f, const char *target, const char *start,
+                             uint64_t most_ms)
+{
+    struct reply *reply = get(f, target, STREAM);
+    struct live_body *body = CONTAINER_OF(reply->source, struct live_body, source);
+    const uv_loop_t *loop = body->thread->deadlines.timer.loop;
+    const char *text = take(reply, PIECE);
+
+    assert_memory_equal(text, start, strlen(start));
+    assert_null(strstr(text, "\n\n"));
+    for (unsigned i = 0; i < 3; i++) {
+        assert_in_range(body->alive.node.key - uv_now(loop), most_ms * 2 / 3, most_ms);
+        deadline_disarm(&body->alive);
+        body->alive.on_due(&body->alive);
+        assert_string_equal(take(reply, PIECE), ":\n");
+    }
+    api_free(reply);
+}
+
+static void the_client_chooses_the_heartbeat(void **state)
+{
+    struct api_fixture *f = *state;
+
+    append_two(f);
+    expect_heartbeat(f, EVENTS "?after_seq=2", "retry: ", 15000);
+    expect_heartbeat(f, EVENTS "?after_seq=2&heartbeat_ms=1000", ":heartbeat 1000\nretry: ", 1000);
+    expect_heartbeat(f, EVENTS "?after_seq=2&heartbeat_ms=15000", ":heartbeat 15000\n", 15000);
+    (void)api_expect(f, "GET", EVENTS "?heartbeat_ms=999", STREAM, NULL, 400, NULL);
+    (void)api_expect(f, "GET", EVENTS "?heartbeat_ms=15001", STREAM, NULL, 400, NULL);
+    (void)api_expect(f, "GET", EVENTS "?heartbeat_ms=1s", STREAM, NULL, 400, NULL);
+}
+
 static void the_preferred_type_is_sent(void **state)
 {
     static const struct {
@@ -163,6 +195,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(the_last_id_may_be_in_the_query, api_setup, api_teardown),
         cmocka_unit_test_setup_teardown(an_empty_line_comes_only_after_data, api_setup,
                                         api_teardown),
+        cmocka_unit_test_setup_teardown(the_client_chooses_the_heartbeat, api_setup, api_teardown),
         cmocka_unit_test_setup_teardown(the_preferred_type_is_sent, api_setup, api_teardown),
         cmocka_unit_test_setup_teardown(no_frame_has_a_unicode_line_end, api_setup, api_teardown),
     };
