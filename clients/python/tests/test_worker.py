@@ -69,7 +69,7 @@ async def test_rule_20_one_poll_is_under_way_and_takes_what_the_free_slots_allow
         "epoch": 5,
         "holding": {},
         "take": 33,
-        "wait_ms": 5000,
+        "wait_ms": 2000,
     }
     assert (await w.poll(row("last")))["take"] == 1
     w.ends[0].set_result(None)
@@ -78,6 +78,14 @@ async def test_rule_20_one_poll_is_under_way_and_takes_what_the_free_slots_allow
     assert (await w.poll())["take"] == 0
     body = await w.poll()  # The end is not answered yet, but the slot is free.
     assert (body["take"], body["holding"]["t0"]) == (1, 7)
+
+
+@pytest.mark.parametrize(
+    ("ttl_ms", "wait_ms"), [(5999, 1999), (6003, 2000), (15_000, 2000), (15_001, 5000)]
+)
+async def test_rule_20_polls_wait_longer_only_with_a_longer_lease(fake, ttl_ms, wait_ms):
+    w = await start(fake, ttl_ms=ttl_ms)
+    assert (await w.poll())["wait_ms"] == wait_ms
 
 
 async def test_rule_20_polls_are_short_while_a_stopped_handler_has_a_slot(fake):
@@ -242,7 +250,7 @@ async def test_rule_25_a_cancelled_handler_keeps_its_effects_only_if_it_returns(
 
 async def test_rule_25_a_task_is_lost_when_an_attempt_fails_that_began_after_the_lease(fake):
     w = await start(fake, "t")
-    await fake.tick(7000 + 9000 + 12_999)  # The third attempt begins after 16 s.
+    await fake.tick(4000 + 6000 + 10_010 + 17_999)  # The fourth attempt begins after 20 s.
     assert not w.tasks[0].stopping.is_set()
     await fake.tick(11)
     assert w.tasks[0].stop_reason == "lost"

@@ -13,6 +13,9 @@ import type { PollResult, Task } from './types.js'
 export const MOST_HELD = 256
 // Older nodes reject a larger `take`. They may be upgraded, so the limit expires.
 const OLD_MOST_TAKEN = 32
+export const DEFAULT_TTL_MS = 15_000
+// A frozen node is noticed only after the wait, so polls wait longer only if the application has chosen a longer lease.
+const USUAL_WAIT_MS = 2000
 const LONGEST_WAIT_MS = 30_000
 // The return of a stopped handler wakes no poll, so polls are short while there is one.
 const SHORT_WAIT_MS = 200
@@ -138,7 +141,8 @@ export class Instance {
   #waitTime(): number {
     if (this.#completions.size > 0) return 0 // Only the response acknowledges them.
     if ([...this.#active].some((run) => run.stop_reason !== undefined)) return SHORT_WAIT_MS
-    return Math.min(Math.floor(this.#context.registration.ttl_ms / 3), LONGEST_WAIT_MS)
+    const { ttl_ms } = this.#context.registration
+    return Math.min(Math.floor(ttl_ms / 3), ttl_ms > DEFAULT_TTL_MS ? LONGEST_WAIT_MS : USUAL_WAIT_MS)
   }
 
   #nextPoll(): Poll {

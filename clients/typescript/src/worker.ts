@@ -4,7 +4,7 @@ import type { Client } from './client.js'
 import type { Cluster, Scope } from './cluster.js'
 import { Completions } from './completions.js'
 import { KnownError } from './errors.js'
-import { Instance, MOST_HELD, type InstanceContext } from './instance.js'
+import { DEFAULT_TTL_MS, Instance, MOST_HELD, type InstanceContext } from './instance.js'
 import { sendEnd, type Handler } from './run.js'
 import { Slots } from './slots.js'
 import { after, now, within } from './time.js'
@@ -88,7 +88,7 @@ export class Worker {
       .replace(/[^\w.-]/g, '-')
       .slice(0, 100)}-${cluster.uuid().slice(-12)}`
     this.#cluster = cluster
-    const { concurrency = 1, prefetch = 0, ttl_ms = 15_000, grace_ms = 25_000, address, metadata } = options
+    const { concurrency = 1, prefetch = 0, ttl_ms = DEFAULT_TTL_MS, grace_ms = 25_000, address, metadata } = options
     this.#ttl_ms = ttl_ms
     this.#grace_ms = grace_ms
     const context: InstanceContext = {

@@ -69,7 +69,7 @@ test('rule 19: a worker outlasts all other failures', async (t) => {
 test('rule 20: one poll is under way, and takes what the free slots allow', async (t) => {
   const { fake, poll, runs } = await start(t, { concurrency: 33 })
   const many = Array.from({ length: 32 }, (_, i) => row(`t${i}`))
-  assert.deepEqual(await poll(many), { epoch: 5, holding: {}, take: 33, wait_ms: 5000 })
+  assert.deepEqual(await poll(many), { epoch: 5, holding: {}, take: 33, wait_ms: 2000 })
   assert.equal((await poll([row('last')])).take, 1)
   runs[0].finish('result')
   await fake.tick()
@@ -78,6 +78,13 @@ test('rule 20: one poll is under way, and takes what the free slots allow', asyn
   const next = await poll() // The end is not answered yet, but the slot is free.
   assert.deepEqual([next.take, next.holding.t0, next.complete], [1, 7, undefined])
 })
+
+for (const [ttl_ms, wait_ms] of Object.entries({ 5999: 1999, 6003: 2000, 15_000: 2000, 15_001: 5000 })) {
+  test(`rule 20: with a lease of ${ttl_ms} ms, a poll waits for ${wait_ms} ms`, async (t) => {
+    const { poll } = await start(t, { ttl_ms: Number(ttl_ms) })
+    assert.equal((await poll()).wait_ms, wait_ms)
+  })
+}
 
 test('rule 20: polls wait as long as they may, but 200 ms while a stopped handler has a slot', async (t) => {
   const { fake, poll, run } = await startWithTask(t, { ttl_ms: 300_000 })
@@ -324,7 +331,7 @@ test('rule 25: a cancelled handler that returns keeps its effects, and one that 
 
 test('rule 25: a task is lost when an attempt fails that began after the lease', async (t) => {
   const { fake, run, task } = await startWithTask(t)
-  await fake.tick(7000 + 9000 + 12_999) // The third attempt begins after 16 s.
+  await fake.tick(4000 + 6000 + 10_010 + 17_999) // The fourth attempt begins after 20 s.
   assert(!task.signal.aborted)
   await fake.tick(1)
   assert.equal(task.signal.reason.reason, 'lost')

@@ -11,7 +11,7 @@ from . import _checks as check
 from ._async.call import call as async_call
 from ._async.client import AsyncClient
 from ._background.draft import DraftWriter
-from ._background.registration import WorkerSettings
+from ._background.registration import DEFAULT_TTL_MS, WorkerSettings
 from ._background.retries import Retries
 from ._background.run import DescribeError, Run, StopReason
 from ._background.step import Step
@@ -131,7 +131,7 @@ class _Base:
         settings = WorkerSettings(
             agent_id,
             given(options, "concurrency", 1),
-            given(options, "ttl_ms", 15_000),
+            given(options, "ttl_ms", DEFAULT_TTL_MS),
             given(options, "grace_ms", 25_000),
             given(options, "address"),
             given(options, "metadata"),

@@ -42,7 +42,7 @@ async def test_rule_33_the_next_poll_completes_tasks_and_does_not_wait(fake):
 async def test_rule_33_a_completion_that_a_poll_refuses_is_sent_alone_and_not_run_again(fake):
     w = await start(fake, *"ab", handler=echo, concurrency=2)
     await w.poll(row("b"), b="gone")
-    assert await w.poll() == {"epoch": 5, "holding": {"b": 7}, "take": 2, "wait_ms": 5000}
+    assert await w.poll() == {"epoch": 5, "holding": {"b": 7}, "take": 2, "wait_ms": 2000}
     await fake.answer("tasks/b/complete", problem(507, "quota-exceeded"))
     assert "quota-exceeded" in (await fake.answer("tasks/b/fail")).body["error"]["message"]
     await fake.expect_no(OF_A_TASK)
@@ -65,7 +65,7 @@ async def test_rule_33_a_poll_never_names_two_attempts_of_a_task(fake):
     w = await start(fake, "quick", "slow", handler=handle, concurrency=2)
     await fake.tick(100)
     await w.poll(row("slow", 9), slow="gone")
-    assert await w.poll() == {"epoch": 5, "holding": {"slow": 9}, "take": 1, "wait_ms": 5000}
+    assert await w.poll() == {"epoch": 5, "holding": {"slow": 9}, "take": 1, "wait_ms": 2000}
     assert (await fake.take("tasks/slow/complete")).body == {"epoch": 7}
 
 

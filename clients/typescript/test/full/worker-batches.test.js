@@ -31,7 +31,7 @@ test('rule 33: the next poll completes tasks, refills their slots, and does not 
   const expected = { epoch: 5, take: 2, wait_ms: 0, holding: {}, complete }
   assert.deepEqual((await fake.answer(POLL, 'cut')).body, expected)
   assert.deepEqual(await poll(), expected)
-  assert.deepEqual(await poll(), { epoch: 5, take: 2, wait_ms: 5000, holding: {} })
+  assert.deepEqual(await poll(), { epoch: 5, take: 2, wait_ms: 2000, holding: {} })
   await fake.expectNo(OF_A_TASK)
 })
 
@@ -81,7 +81,7 @@ for (const refusal of [problem(400, 'malformed'), problem(404, 'not-found'), pro
     await fake.answer(POLL, refusal)
     await fake.tick(10)
     assert.deepEqual(await groupsOf(fake), [['t0'], ['t1']])
-    assert.deepEqual(await poll(), { epoch: 5, take: 2, wait_ms: 5000, holding: { t0: 7, t1: 7 } })
+    assert.deepEqual(await poll(), { epoch: 5, take: 2, wait_ms: 2000, holding: { t0: 7, t1: 7 } })
   })
 }
 

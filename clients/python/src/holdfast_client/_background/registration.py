@@ -17,7 +17,9 @@ from .run import DescribeError, Run, StopReason
 
 MOST_HELD = 256
 MOST_TAKEN_FROM_OLDER_NODES = 32
-LONGEST_WAIT_MS = 30_000
+DEFAULT_TTL_MS = 15_000
+USUAL_WAIT_MS = 2000  # A frozen node is noticed only after the wait.
+LONGEST_WAIT_MS = 30_000  # If the application has chosen a longer lease.
 SHORT_WAIT_MS = 200  # The return of a stopped handler wakes no poll.
 
 
@@ -172,7 +174,8 @@ class Registration:
             return 0
         if any(run.is_interrupted or run.has_returned for run in self.active):
             return SHORT_WAIT_MS
-        return min(self._settings.ttl_ms // 3, LONGEST_WAIT_MS)
+        ttl_ms = self._settings.ttl_ms
+        return min(ttl_ms // 3, LONGEST_WAIT_MS if ttl_ms > DEFAULT_TTL_MS else USUAL_WAIT_MS)
 
     def _next_poll(self, failed_at: float | None = None) -> Operation:
         if failed_at is not None:
