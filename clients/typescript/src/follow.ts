@@ -2,6 +2,7 @@
 import * as is from './arguments.js'
 import type { Cluster } from './cluster.js'
 import { withQuery } from './operation.js'
+import { LONGEST_HEARTBEAT_MS, SHORTEST_HEARTBEAT_MS } from './silence.js'
 import { follow, type Frame, type StreamNews } from './stream.js'
 import type { Change, SessionEvent, TaskChange } from './types.js'
 
@@ -28,6 +29,8 @@ export interface FollowOptions {
   after_seq?: number
   /** Begin with all unfinished tasks of the session, not only with the newest task. */
   tasks?: 'unfinished'
+  /** Asks the node for a heartbeat this often, from 1000 to 15 000, and reconnects when three are missing. */
+  heartbeat_ms?: number
   /** Ends the loop, without an error. */
   signal?: AbortSignal
 }
@@ -43,13 +46,16 @@ export interface ChangeOptions {
   signal?: AbortSignal
 }
 
+export const HEARTBEAT: is.Shape = { heartbeat_ms: is.integer(SHORTEST_HEARTBEAT_MS, LONGEST_HEARTBEAT_MS) }
+
 function followEvents<T>(
   cluster: Cluster,
   path: string,
-  { signal, ...query }: FollowOptions,
+  { signal, heartbeat_ms, ...query }: FollowOptions,
   convert: (news: StreamNews) => T[],
 ): AsyncGenerator<T, void> {
-  return follow(cluster, withQuery(`${path}/events`, query), ['message', 'rewind', 'draft', 'task'], signal, convert)
+  const events = ['message', 'rewind', 'draft', 'task']
+  return follow(cluster, withQuery(`${path}/events`, query), events, { signal, heartbeat_ms }, convert)
 }
 
 export function sessionNews(cluster: Cluster, path: string, options: FollowOptions): AsyncGenerator<StreamNews, void> {
@@ -73,7 +79,7 @@ export function followSession<Data, Part>(
   path: string,
   options: FollowOptions,
 ): AsyncGenerator<SessionFrame<Data, Part>, void> {
-  is.object({ after_seq: is.integer(), tasks: is.oneOf('unfinished'), signal: is.signal })(options, 'options')
+  is.object({ after_seq: is.integer(), tasks: is.oneOf('unfinished'), ...HEARTBEAT, signal: is.signal })(options, 'options')
   return followEvents(cluster, path, options, frameByFrame(toSessionFrame<Data, Part>))
 }
 
@@ -85,5 +91,5 @@ export function followChanges(cluster: Cluster, options: ChangeOptions): AsyncGe
   const { signal, ...query } = options
   const convert = ({ event, data }: Frame): ChangeFrame =>
     ({ ...(data as object), type: event === 'message' ? 'change' : event }) as ChangeFrame
-  return follow(cluster, withQuery('changes', query), ['message', 'mark', 'reset'], signal, frameByFrame(convert))
+  return follow(cluster, withQuery('changes', query), ['message', 'mark', 'reset'], { signal }, frameByFrame(convert))
 }

@@ -1,4 +1,5 @@
 // The grammar of text/event-stream.
+import { SHORTEST_HEARTBEAT_MS } from './silence.js'
 
 export interface RawFrame {
   id: string | undefined
@@ -12,6 +13,8 @@ const isAscii = (byte: number | undefined): boolean => byte !== undefined && byt
 
 /** Takes the bytes of one response in any pieces. A frame counts only when its empty line has come. */
 export class FrameParser {
+  /** The server has announced that it sends something this often. */
+  heartbeat_ms: number | undefined
   readonly #decoder = new TextDecoder()
   /** The last piece has ended with a whole character. */
   #isWhole = false
@@ -60,6 +63,12 @@ export class FrameParser {
     if (name === 'data') this.#data = this.#data === undefined ? value : `${this.#data}\n${value}`
     else if (name === 'event') this.#event = value
     else if (name === 'id') this.#id = value
+    else if (name === '') this.#takeComment(line)
     return undefined
+  }
+
+  #takeComment(line: string): void {
+    const interval_ms = Number(/^:heartbeat (\d{1,5})$/.exec(line)?.[1])
+    if (interval_ms >= SHORTEST_HEARTBEAT_MS) this.heartbeat_ms = interval_ms
   }
 }

@@ -5,10 +5,9 @@ import type { Cluster } from './cluster.js'
 import { InvalidArgument, isRefusal, messageOf } from './errors.js'
 import { FrameParser } from './frames.js'
 import { withQuery } from './operation.js'
+import { SilenceLimit } from './silence.js'
 import { RepeatedWait, TIMED_OUT, now } from './time.js'
 
-// Nodes send something at least every 15 s.
-const SILENCE_MS = 35_000
 // A stream that ends sooner counts as a failed attempt, so that reconnecting pauses.
 const SHORTEST_MS = 5000
 
@@ -24,6 +23,7 @@ interface Stream {
   signal: AbortSignal | undefined
   /** The names of the frames that are wanted. Others are skipped unread. */
   events: readonly string[]
+  silence: SilenceLimit
   last_id?: string
 }
 
@@ -36,10 +36,10 @@ class FrameReader {
   readonly #stream: Stream
   readonly #wait: RepeatedWait<Uint8Array | undefined>
 
-  constructor(success: Success, stream: Stream) {
+  constructor(success: Success, stream: Stream, nextTurn: () => Promise<void>) {
     this.#success = success
     this.#stream = stream
-    this.#wait = new RepeatedWait(SILENCE_MS, stream.signal)
+    this.#wait = new RepeatedWait(nextTurn, stream.signal)
     if (!success.response.header('content-type')?.startsWith('text/event-stream'))
       this.ending = 'the response is not a stream'
   }
@@ -47,9 +47,11 @@ class FrameReader {
   /** The frames that the next piece completes. Never rejects. */
   async read(): Promise<Frame[]> {
     try {
-      const bytes = await this.#wait.for(this.#success.response.read())
+      const limit_ms = this.#stream.silence.forRead(this.#parser.heartbeat_ms)
+      const bytes = await this.#wait.for(this.#success.response.read(), limit_ms)
       if (typeof bytes === 'object') return this.#parse(bytes)
-      this.ending = bytes === TIMED_OUT ? `nothing has arrived for ${SILENCE_MS} ms` : 'the stream has ended'
+      if (bytes === TIMED_OUT) this.#stream.silence.noteTimeout()
+      this.ending = bytes === TIMED_OUT ? `nothing has arrived for ${limit_ms} ms` : 'the stream has ended'
     } catch (error) {
       this.ending = messageOf(error)
     }
@@ -81,29 +83,33 @@ export async function* follow<T>(
   cluster: Cluster,
   path: string,
   events: readonly string[],
-  signal: AbortSignal | undefined,
+  { signal, heartbeat_ms }: { signal?: AbortSignal; heartbeat_ms?: number },
   convert: (news: StreamNews) => T[],
 ): AsyncGenerator<T, void> {
   const url = targetOf(cluster, path)
   const facts = { method: 'GET', path: url.replace(/\?.*/, ''), may_be_executed: false }
-  const stream: Stream = { signal, events }
+  const stream: Stream = { signal, events, silence: new SilenceLimit() }
   let attempts = new Attempts(cluster, signal)
   let knowsQuery = true // Nodes of format 2 take only the header, which a proxy may remove.
+  let knowsHeartbeat = true // Nodes up to 0.6.0 reject the parameter.
 
   while (!signal?.aborted) {
     const headers = { accept: 'text/event-stream', ...(stream.last_id ? { 'last-event-id': stream.last_id } : {}) }
     const resumed = knowsQuery && stream.last_id ? withQuery(url, { lastEventId: stream.last_id }) : url
-    const outcome = await attempts.send({ url: resumed, method: 'GET', headers }, { isStream: true })
-    if (isFailure(outcome) && outcome.problem.status === 400 && resumed !== url) {
-      knowsQuery = false
+    const asked: string = knowsHeartbeat ? withQuery(resumed, { heartbeat_ms }) : resumed
+    const outcome = await attempts.send({ url: asked, method: 'GET', headers }, { isStream: true })
+    if (isFailure(outcome) && outcome.problem.status === 400 && asked !== url) {
+      if (asked !== resumed) knowsHeartbeat = false
+      else knowsQuery = false
       continue
     }
+    knowsHeartbeat = true // The next connection may reach a newer node.
     const opened = now()
     let failure: Failure
     if (isFailure(outcome)) {
       failure = outcome
     } else {
-      const reader = new FrameReader(outcome, stream)
+      const reader = new FrameReader(outcome, stream, cluster.nextTurn)
       try {
         for (let news: StreamNews = 'open'; reader.ending === undefined; news = await reader.read()) {
           for (const value of convert(news)) if (!signal?.aborted) yield value

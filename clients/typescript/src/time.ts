@@ -87,28 +87,30 @@ export async function withinMoving<T>(
   }
 }
 
-/** Like `within`, for many waits in a row. They share one timer and one listener, until `close()`. */
+/** Like `withinMoving`, for many waits in a row. They share one timer and one listener, until `close()`. */
 export class RepeatedWait<T> {
-  readonly #limit_ms: number
+  readonly #nextTurn: () => Promise<void>
   readonly #signal: AbortSignal | undefined
   readonly #stopListening: Cancel
   #stopTimer: Cancel | undefined
   #resolve: ((outcome: T | typeof TIMED_OUT | typeof ABORTED) => void) | undefined
+  #limit_ms = 0
   #due_at = 0
 
-  constructor(limit_ms: number, signal: AbortSignal | undefined) {
-    this.#limit_ms = limit_ms
+  constructor(nextTurn: () => Promise<void>, signal: AbortSignal | undefined) {
+    this.#nextTurn = nextTurn
     this.#signal = signal
     this.#stopListening = onAbort(signal, () => this.#abort())
   }
 
-  for(promise: Promise<T>): Promise<T | typeof TIMED_OUT | typeof ABORTED> {
+  for(promise: Promise<T>, limit_ms: number): Promise<T | typeof TIMED_OUT | typeof ABORTED> {
     return new Promise((resolve, reject) => {
       promise.then(resolve, reject)
       this.#resolve = resolve
-      this.#due_at = now() + this.#limit_ms
+      this.#due_at = now() + limit_ms
       if (this.#signal?.aborted) this.#abort()
-      else if (this.#stopTimer === undefined) this.#checkTime()
+      else if (this.#stopTimer === undefined || limit_ms < this.#limit_ms) this.#checkTime()
+      this.#limit_ms = limit_ms
     })
   }
 
@@ -124,8 +126,11 @@ export class RepeatedWait<T> {
 
   #checkTime(): void {
     const left_ms = this.#due_at - now()
+    const resolve = this.#resolve // Without effect once its wait has ended.
+    this.#stopTimer?.()
     this.#stopTimer = left_ms > 0 ? after(left_ms, () => this.#checkTime()) : undefined
-    if (left_ms <= 0) this.#resolve?.(TIMED_OUT) // Without effect between two waits.
+    if (left_ms === 0) resolve?.(TIMED_OUT)
+    else if (left_ms < 0) void this.#nextTurn().then(() => resolve?.(TIMED_OUT))
   }
 }
 

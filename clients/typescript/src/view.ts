@@ -1,7 +1,7 @@
 import * as is from './arguments.js'
 import type { Cluster } from './cluster.js'
 import { HoldfastError, isAbsence, isRefusal } from './errors.js'
-import { sessionNews, toSessionFrame, type SessionFrame } from './follow.js'
+import { HEARTBEAT, sessionNews, toSessionFrame, type SessionFrame } from './follow.js'
 import { List } from './list.js'
 import { Backoff, sleep } from './time.js'
 import type { SessionEvent, TaskChange } from './types.js'
@@ -9,6 +9,8 @@ import type { SessionEvent, TaskChange } from './types.js'
 export interface ViewOptions {
   /** Begin with the newest so many events; by default, with all. */
   last?: number
+  /** Asks the node for a heartbeat this often, from 1000 to 15 000, and reconnects when three are missing. */
+  heartbeat_ms?: number
 }
 
 export interface Snapshot<Data = unknown, Part = unknown> {
@@ -27,6 +29,7 @@ export interface Snapshot<Data = unknown, Part = unknown> {
 export class View<Data = unknown, Part = unknown> {
   readonly #cluster: Cluster
   readonly #path: string
+  readonly #heartbeat_ms: number | undefined
   readonly #listeners = new Set<{ listener: () => void }>()
   readonly #drafts = new Map<string, Part[]>()
   readonly #tasks = new Map<string, TaskChange>()
@@ -39,9 +42,10 @@ export class View<Data = unknown, Part = unknown> {
   #snapshot = this.#empty
 
   constructor(cluster: Cluster, path: string, options: ViewOptions) {
-    is.object({ last: is.integer() })(options, 'options')
+    is.object({ last: is.integer(), ...HEARTBEAT })(options, 'options')
     this.#cluster = cluster
     this.#path = path
+    this.#heartbeat_ms = options.heartbeat_ms
     this.#last = options.last
   }
 
@@ -77,6 +81,7 @@ export class View<Data = unknown, Part = unknown> {
         for await (const news of sessionNews(this.#cluster, this.#path, {
           after_seq: this.#after_seq,
           tasks,
+          heartbeat_ms: this.#heartbeat_ms,
           signal,
         })) {
           if (signal.aborted) return

@@ -40,7 +40,7 @@ function App() {
   const [, redraw] = useState()
 
   // The view has the chat's events, drafts and tasks. It follows them on any node that is alive.
-  const view = useMemo(() => id && hf.sessions.view(id), [id])
+  const view = useMemo(() => id && hf.sessions.view(id, { heartbeat_ms: 1000 }), [id])
   const snapshot = view?.snapshot() ?? { events: [], drafts: [], tasks: [] }
   useEffect(() => view?.subscribe(() => redraw({})), [view])
   useEffect(() => addEventListener('hashchange', () => setId(chatId())), [])

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ._rows import Changes, Draft, Event, Mark, Open, Reset, Rewind, SessionFrame, TaskChange, load
+from ._silence import SHORTEST_HEARTBEAT_MS
 
 SESSION_FRAMES = {"message": Event, "rewind": Rewind, "draft": Draft, "task": TaskChange}
 CHANGE_FRAMES = {"message": Changes, "mark": Mark, "reset": Reset}
@@ -17,6 +18,7 @@ class FrameParser:
 
     def __init__(self, kinds: Mapping[str, type], last_id: str | None) -> None:
         self.last_id = last_id
+        self.heartbeat_ms: int | None = None  # The node has announced this interval.
         self._kinds = kinds
         self._line: list[bytes] = []
         self._ended_with_return = False
@@ -39,6 +41,8 @@ class FrameParser:
                 name, _, value = line.partition(b":")
                 if name in (b"id", b"event", b"data"):
                     self._fields.setdefault(name, []).append(value.removeprefix(b" "))
+                elif not name:
+                    self._take_comment(line)
                 continue
             fields, self._fields = self._fields, {}
             if b"data" in fields:
@@ -48,6 +52,11 @@ class FrameParser:
                 last_id = fields[b"id"][-1].decode() if b"id" in fields else last_id
         self.last_id = last_id
         return frames
+
+    def _take_comment(self, line: bytes) -> None:
+        match = re.fullmatch(rb":heartbeat (\d{1,5})", line)
+        if match and int(match[1]) >= SHORTEST_HEARTBEAT_MS:
+            self.heartbeat_ms = int(match[1])
 
 
 @dataclass(frozen=True)

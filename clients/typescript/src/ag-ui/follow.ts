@@ -4,6 +4,7 @@ import type { BaseEvent, RunAgentInput } from '@ag-ui/core'
 import { refusalFor } from '../chat/handler.js'
 import { isSame } from '../chat/values.js'
 import type { Client } from '../client.js'
+import { SHORTEST_HEARTBEAT_MS } from '../silence.js'
 import { hasEnded } from '../tasks.js'
 import type { Task } from '../types.js'
 import { fold, lateResultIn, readEvents, type Log, type Run } from './log.js'
@@ -77,7 +78,8 @@ class Relay {
   /** Returns the task when it has ended, or undefined if it no longer exists or the signal aborts. */
   async *untilEnd(after_seq: number, signal: AbortSignal): AsyncGenerator<Event, Task | undefined> {
     const { hf, id } = this.thread
-    for await (const frame of hf.sessions.follow(id, { after_seq, tasks: 'unfinished', signal })) {
+    const heartbeat_ms = SHORTEST_HEARTBEAT_MS
+    for await (const frame of hf.sessions.follow(id, { after_seq, tasks: 'unfinished', heartbeat_ms, signal })) {
       if (frame.type === 'draft') yield* this.take(frame)
       if (frame.type !== 'open' && !(frame.type === 'task' && hasEnded(frame.task))) continue
       const task = await hf.tasks.get(this.run.task_id, { consistency: 'linearizable' })

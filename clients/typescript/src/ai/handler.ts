@@ -8,6 +8,7 @@ import { orFunction, resolveOption, settingsOf, type PerChat, type RouteSettings
 import { Refusal, integerIn, readJson } from '../chat/requests.js'
 import type { ReadMessages } from '../chat/search.js'
 import type { Client } from '../client.js'
+import { SHORTEST_HEARTBEAT_MS } from '../silence.js'
 import { Chat } from './chat.js'
 import { toDelta } from './delta.js'
 import { CONFLICT_TASK, CONFLICT_TASK_ID, loadMarked, sendMarked } from './first-transport.js'
@@ -27,9 +28,10 @@ export interface ChatHandlerOptions extends ChatRouteOptions<Request> {
 /** Passes on the session's frames as server-sent events. Events are left out, because a page loads the messages. */
 async function follow(chat: Chat, after_seq: number, signal: AbortSignal): Promise<Response> {
   if ((await chat.session()) === undefined) throw new Refusal(404, 'there is no such chat')
+  const heartbeat_ms = SHORTEST_HEARTBEAT_MS
   const frames = (closed: AbortSignal) =>
-    chat.hf.sessions.follow(chat.id, { after_seq, tasks: 'unfinished', signal: closed })
-  return eventStream(chat.hf, frames, signal, (frame) => frame.type !== 'event')
+    chat.hf.sessions.follow(chat.id, { after_seq, tasks: 'unfinished', heartbeat_ms, signal: closed })
+  return eventStream(chat.hf, frames, signal, { heartbeat_ms, isWanted: (frame) => frame.type !== 'event' })
 }
 
 function taskIn(query: URLSearchParams): string {

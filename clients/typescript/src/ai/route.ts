@@ -1,10 +1,10 @@
 // The page's requests to the route that chatHandler() serves.
 import type { UIMessageChunk } from 'ai'
 
-import { ChatRequestFailed, Route as CommonRoute, SILENCE_MS, isFinal } from '../chat/route.js'
+import { ChatRequestFailed, Route as CommonRoute, isFinal } from '../chat/route.js'
 import type { SessionFrame } from '../follow.js'
 import { FrameParser } from '../frames.js'
-import { Backoff, onAbort, sleep, within } from '../time.js'
+import { Backoff, onAbort, sleep } from '../time.js'
 import { fromDelta, type ChatDelta } from './delta.js'
 import type { ChatState, Entry, TaskState } from './log.js'
 import type { Position, Sending } from './plan.js'
@@ -41,12 +41,14 @@ export class Route extends CommonRoute {
       const stopListening = onAbort(signal, () => connection.abort())
       try {
         const request = this.request('GET', { after_seq }, { signal: connection.signal })
-        const response = await within(request, SILENCE_MS, signal)
-        if (typeof response === 'symbol') continue
+        const response = await this.inTime(request, this.silence.forResponse(), signal)
         if (!response.body || !response.headers.get('content-type')?.startsWith('text/event-stream')) {
           throw new ChatRequestFailed(response.status, 'the response is not a stream')
         }
-        yield* framesOf(response.body.getReader(), signal)
+        const parser = new FrameParser()
+        for await (const piece of this.#read(response.body, () => this.silence.forRead(parser.heartbeat_ms), signal)) {
+          for (const { data } of parser.push(piece)) yield JSON.parse(data) as Frame
+        }
       } catch (error) {
         if (isFinal(error)) throw error
       } finally {
@@ -55,17 +57,15 @@ export class Route extends CommonRoute {
       }
     }
   }
-}
 
-async function* framesOf(reader: ReadableStreamDefaultReader<Uint8Array>, signal: AbortSignal): AsyncGenerator<Frame> {
-  try {
-    for (const parser = new FrameParser(); ;) {
-      const result = await within(reader.read(), SILENCE_MS, signal)
-      if (typeof result === 'symbol' || result.done) return
-      for (const { data } of parser.push(result.value)) yield JSON.parse(data) as Frame
+  /** The pieces of a body. Throws after a silence, and when the signal aborts. */
+  async *#read(body: ReadableStream<Uint8Array>, limit: () => number, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
+    const reader = body.getReader()
+    try {
+      for (let result; !(result = await this.inTime(reader.read(), limit(), signal)).done;) yield result.value
+    } finally {
+      // An application's fetch() may ignore the signal. Cancelling fails only if the stream has already ended with an error.
+      reader.cancel().catch(() => undefined)
     }
-  } finally {
-    // An application's fetch() may ignore the signal. Cancelling fails only if the stream has already ended with an error.
-    reader.cancel().catch(() => undefined)
   }
 }

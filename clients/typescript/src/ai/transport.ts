@@ -2,10 +2,11 @@
 import type { ChatStatus, ChatTransport, UIMessage, UIMessageChunk } from 'ai'
 
 import * as is from '../arguments.js'
-import { ChatRequestFailed, ROUTE_OPTIONS, type RouteOptions } from '../chat/route.js'
+import { ChatRequestFailed, ROUTE_OPTIONS, aborted, type RouteOptions } from '../chat/route.js'
 import type { Client } from '../client.js'
 import { InvalidArgument } from '../errors.js'
 import { safeId } from '../ids.js'
+import { SHORTEST_HEARTBEAT_MS } from '../silence.js'
 import { ABORTED, onAbort, sleep, within } from '../time.js'
 import type { ChatState } from './log.js'
 import { PageLog, isRedundant } from './page-log.js'
@@ -45,9 +46,6 @@ const checkOptions = is.object({ ...ROUTE_OPTIONS, client: is.client, onError: i
 const isRefusal = (error: unknown): error is ChatRequestFailed =>
   error instanceof ChatRequestFailed && error.status >= 400 && error.status < 500
 const isConflict = (error: unknown): boolean => isRefusal(error) && error.status === 409
-
-/** After this error a chat is ready, and sends nothing by itself. */
-const aborted = (): Error => Object.assign(new Error('the stream was aborted'), { name: 'AbortError' })
 
 const baseOf = (last: UIMessage | undefined): UIMessage | undefined =>
   last?.role === 'assistant' ? structuredClone(last) : undefined
@@ -212,8 +210,9 @@ export class HoldfastChatTransport<Message extends UIMessage = UIMessage> implem
     const { route, ender } = request
     const { after_seq } = turn
     const { signal } = ender
+    const options = { after_seq, heartbeat_ms: SHORTEST_HEARTBEAT_MS, signal }
     const frames =
-      this.#options.client?.sessions.follow<unknown, UIMessageChunk>(safeId(route.chat_id), { after_seq, signal }) ??
+      this.#options.client?.sessions.follow<unknown, UIMessageChunk>(safeId(route.chat_id), options) ??
       route.follow(after_seq, signal)
     const chunks = chunksOf(turn, hasBase, frames, route, this.#log.entries)
     this.#log.following = turn.task_id

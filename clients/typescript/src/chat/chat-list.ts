@@ -1,7 +1,7 @@
 // What a page's sidebar needs from the route.
 import * as is from '../arguments.js'
 import type { Page } from '../list.js'
-import { ROUTE_OPTIONS, Route, type RouteOptions } from './route.js'
+import { ROUTE_OPTIONS, Route, reasonOf, type RouteOptions } from './route.js'
 import { termsOf, type ChatHit } from './search.js'
 import type { ChatSummary } from './titles.js'
 
@@ -34,7 +34,7 @@ export class HoldfastChats {
           options.signal,
         )
         for (const hit of page.items) {
-          if (options.signal?.aborted) throw options.signal.reason
+          if (options.signal?.aborted) throw reasonOf(options.signal)
           yield hit
         }
         cursor = page.next_cursor

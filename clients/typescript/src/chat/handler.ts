@@ -2,6 +2,7 @@
 import * as is from '../arguments.js'
 import type { Client } from '../client.js'
 import { HoldfastError, InvalidArgument } from '../errors.js'
+import { LONGEST_HEARTBEAT_MS } from '../silence.js'
 import { ABORTED, TIMED_OUT, within } from '../time.js'
 import { CHAT_OPTIONS, type ChatContext, type RouteSettings } from './options.js'
 import type { OwnedChat } from './owned-chat.js'
@@ -9,7 +10,6 @@ import { Refusal, integerIn, readJson, titleIn } from './requests.js'
 import { searchChats, type ReadMessages } from './search.js'
 import { summaryOf } from './titles.js'
 
-const HEARTBEAT_MS = 15_000
 const MAX_BODY_BYTES = 16 * 1024 * 1024
 
 /** `original` is the request in the form that the application's functions expect. */
@@ -33,20 +33,30 @@ export const json = (body: unknown, status = 200): Response =>
 
 export const done = (): Response => json({})
 
+interface StreamOptions<Frame> {
+  /** Announced to the reader, as a node does. */
+  heartbeat_ms?: number
+  isWanted?: (frame: Frame) => boolean
+}
+
 /** Sends what `open` yields as server-sent events. The signal of `open` aborts when the stream ends. */
 export function eventStream<Frame>(
   hf: Client,
   open: (closed: AbortSignal) => AsyncGenerator<Frame, void>,
   signal: AbortSignal,
-  isWanted: (frame: Frame) => boolean = () => true,
+  { heartbeat_ms, isWanted = () => true }: StreamOptions<Frame> = {},
 ): Response {
+  const interval_ms = heartbeat_ms ?? LONGEST_HEARTBEAT_MS
   const closer = new AbortController()
   const frames = open(closer.signal)
   const encoder = new TextEncoder()
   let next: ReturnType<typeof frames.next> | undefined
   const body = new ReadableStream<Uint8Array>({
+    start: (controller) => {
+      if (heartbeat_ms !== undefined) controller.enqueue(encoder.encode(`:heartbeat ${heartbeat_ms}\n\n`))
+    },
     pull: async (controller) => {
-      const result = await within((next ??= frames.next()), HEARTBEAT_MS, signal).catch((error: unknown) => {
+      const result = await within((next ??= frames.next()), interval_ms, signal).catch((error: unknown) => {
         hf.report(error) // The page connects again, and then learns the reason.
         return ABORTED
       })

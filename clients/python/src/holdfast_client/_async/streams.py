@@ -13,11 +13,12 @@ from .._http import FAILURES, Request, TimeLimits, describe
 from .._io_async import AsyncExchange, sleep_until
 from .._operation import read, with_query
 from .._rows import Event, Open
+from .._silence import SilenceLimit
 from .._time import Backoff, has_passed, now
 from .call import read_body
 from .rows import AsyncRows
 
-SILENCE_MS = 35_000  # Nodes send something at least every 15 s.
+TURN_MS = 10  # After a late timer, what has arrived meanwhile is read within this time.
 SHORTEST_MS = 5000  # A stream that ends sooner is a failed attempt, so that reconnecting pauses.
 
 
@@ -36,42 +37,65 @@ async def _open(attempts: Attempts, exchange: AsyncExchange, request: Request) -
     return failure
 
 
-async def _read(exchange: AsyncExchange, parser: FrameParser) -> list[Any] | str:
-    """The next frames, or why the stream has ended."""
+async def _next_piece(exchange: AsyncExchange, limit_ms: float) -> bytes | None:
+    due_at = now() + limit_ms
     try:
-        piece = await exchange.read(TimeLimits(SILENCE_MS))
+        return await exchange.read(TimeLimits(limit_ms))
+    except TimeoutError:
+        if not has_passed(due_at + 1):
+            raise  # A punctual timer: the process was not blocked.
+    return await exchange.read(TimeLimits(TURN_MS))
+
+
+async def _read(
+    exchange: AsyncExchange, parser: FrameParser, silence: SilenceLimit
+) -> list[Any] | str:
+    """The next frames, or why the stream has ended."""
+    limit_ms = silence.for_read(parser.heartbeat_ms)
+    try:
+        piece = await _next_piece(exchange, limit_ms)
         return "the stream has ended" if piece is None else parser.push(piece)
+    except TimeoutError:
+        silence.note_timeout()
+        return f"nothing has arrived for {limit_ms} ms"
     except (*FAILURES, ValueError) as error:
         return describe(error)
 
 
 async def batches(
-    cluster: Cluster, path: str, kinds: Mapping[str, type]
+    cluster: Cluster, path: str, kinds: Mapping[str, type], heartbeat_ms: int | None
 ) -> AsyncGenerator[list[Any] | None]:
     """Yields the frames that have arrived together, and None when a connection has ended."""
     attempts = Attempts(cluster, read(path))
     last_id = None
     knows_query = True  # Nodes of format 2 take only the header, which a proxy may remove.
+    knows_heartbeat = True  # Nodes up to 0.6.0 reject the parameter.
+    silence = SilenceLimit()
     while True:
         headers = {"accept": "text/event-stream"} | ({"last-event-id": last_id} if last_id else {})
         resumed = with_query(path, {"lastEventId": last_id}) if knows_query and last_id else path
-        request = Request("GET", target_of(cluster, resumed), headers, waits=True)
+        asked = with_query(resumed, {"heartbeat_ms": heartbeat_ms}) if knows_heartbeat else resumed
+        request = Request("GET", target_of(cluster, asked), headers, waits=True)
         has_lasted = False
         async with aclosing(AsyncExchange(cluster)) as exchange:
             if (failure := await _open(attempts, exchange, request)) is None:
                 parser = FrameParser(kinds, last_id)
                 opened = now()
                 yield [Open()]
-                while not isinstance(frames := await _read(exchange, parser), str):
+                while not isinstance(frames := await _read(exchange, parser, silence), str):
                     if frames:
                         yield frames
                 last_id, has_lasted = parser.last_id, has_passed(opened + SHORTEST_MS)
                 failure = Failure(f"{attempts.endpoint}: {frames}")
                 yield None
 
-        if failure.problem.get("status") == 400 and resumed != path:
-            knows_query = False
+        if failure.problem.get("status") == 400 and asked != path:
+            if asked != resumed:
+                knows_heartbeat = False
+            else:
+                knows_query = False
             continue
+        knows_heartbeat = True  # The next connection may reach a newer node.
         if isinstance(failure.cause, InvalidArgument):
             raise failure.cause
         if attempts.should_refresh_token(failure):
@@ -83,14 +107,18 @@ async def batches(
         attempts = Attempts(cluster, read(path)) if has_lasted else attempts
 
 
-async def follow(cluster: Cluster, path: str, kinds: Mapping[str, type]) -> AsyncGenerator[Any]:
-    async with aclosing(batches(cluster, path, kinds)) as stream:
+async def follow(
+    cluster: Cluster, path: str, kinds: Mapping[str, type], heartbeat_ms: int | None = None
+) -> AsyncGenerator[Any]:
+    async with aclosing(batches(cluster, path, kinds, heartbeat_ms)) as stream:
         async for frames in stream:
             for frame in frames or ():
                 yield frame
 
 
-async def view(cluster: Cluster, path: str, last: int | None) -> AsyncGenerator[Snapshot]:
+async def view(
+    cluster: Cluster, path: str, last: int | None, heartbeat_ms: int | None
+) -> AsyncGenerator[Snapshot]:
     snapshot = Snapshot()
     backoff = Backoff()
     tasks: str | None = "unfinished"
@@ -104,7 +132,7 @@ async def view(cluster: Cluster, path: str, last: int | None) -> AsyncGenerator[
                 after_seq = newest[0].seq if newest else 0
                 snapshot = Snapshot(events=tuple(reversed(newest[:last])))
             target = with_query(path, {"after_seq": after_seq, "tasks": tasks})
-            async with aclosing(batches(cluster, target, SESSION_FRAMES)) as stream:
+            async with aclosing(batches(cluster, target, SESSION_FRAMES, heartbeat_ms)) as stream:
                 async for frames in stream:
                     backoff = Backoff()
                     snapshot = (

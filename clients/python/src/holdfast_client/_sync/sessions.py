@@ -10,6 +10,7 @@ from .._cluster import Scope
 from .._frames import SESSION_FRAMES, Snapshot
 from .._operation import Options, with_query
 from .._rows import Append, Event, Session, SessionFrame, SessionRow, Trim, load
+from .._silence import LONGEST_HEARTBEAT_MS, SHORTEST_HEARTBEAT_MS
 from . import streams
 from .call import call, call_unless_absent
 from .rows import Rows
@@ -21,6 +22,7 @@ FILTERS = {
     "sort": check.one_of("created", "updated"),
 }
 EVENT_FILTERS = {"after_seq": check.integer(), "before_seq": check.integer()}
+HEARTBEAT = {"heartbeat_ms": check.integer(SHORTEST_HEARTBEAT_MS, LONGEST_HEARTBEAT_MS)}
 
 
 def _path_of(id: str | None, rest: str = "") -> str:
@@ -99,20 +101,29 @@ class Sessions:
         *,
         after_seq: int | None = None,
         tasks: Literal["unfinished"] | None = None,
+        heartbeat_ms: int | None = None,
     ) -> Generator[SessionFrame]:
-        """Yields what happens in the session, across failovers, until the loop is left."""
+        """Yields what happens in the session, across failovers, until the loop is left.
+
+        With `heartbeat_ms`, it reconnects when three heartbeats of that interval are missing.
+        """
         query = {"after_seq": after_seq, "tasks": tasks}
         check.keywords(query, EVENT_FILTERS, {"tasks": check.one_of("unfinished")})
+        check.keywords({"heartbeat_ms": heartbeat_ms}, HEARTBEAT)
         path = with_query(_path_of(id, "/events"), query)
-        return streams.follow(self._scope.cluster, path, SESSION_FRAMES)
+        return streams.follow(self._scope.cluster, path, SESSION_FRAMES, heartbeat_ms)
 
-    def view(self, id: str | None, *, last: int | None = None) -> Generator[Snapshot]:
+    def view(
+        self, id: str | None, *, last: int | None = None, heartbeat_ms: int | None = None
+    ) -> Generator[Snapshot]:
         """Yields the session's events, drafts and tasks after each change. It need not exist yet.
 
-        With `last`, the view begins with the newest so many events.
+        With `last`, the view begins with the newest so many events. `heartbeat_ms` is as in
+        `follow()`.
         """
         check.keywords({"last": last}, {"last": check.integer()})
-        return streams.view(self._scope.cluster, _path_of(id, "/events"), last)
+        check.keywords({"heartbeat_ms": heartbeat_ms}, HEARTBEAT)
+        return streams.view(self._scope.cluster, _path_of(id, "/events"), last, heartbeat_ms)
 
     def draft(self, id: str | None, *, session_epoch: int | None = None) -> DraftWriter:
         """Shows the parts of an event while it is written. A handler uses `task.draft()`."""

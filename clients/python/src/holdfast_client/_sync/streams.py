@@ -14,11 +14,12 @@ from .._http import FAILURES, Request, TimeLimits, describe
 from .._io_sync import Exchange, sleep_until
 from .._operation import read, with_query
 from .._rows import Event, Open
+from .._silence import SilenceLimit
 from .._time import Backoff, has_passed, now
 from .call import read_body
 from .rows import Rows
 
-SILENCE_MS = 35_000  # Nodes send something at least every 15 s.
+TURN_MS = 10  # After a late timer, what has arrived meanwhile is read within this time.
 SHORTEST_MS = 5000  # A stream that ends sooner is a failed attempt, so that reconnecting pauses.
 
 
@@ -37,40 +38,63 @@ def _open(attempts: Attempts, exchange: Exchange, request: Request) -> Failure |
     return failure
 
 
-def _read(exchange: Exchange, parser: FrameParser) -> list[Any] | str:
-    """The next frames, or why the stream has ended."""
+def _next_piece(exchange: Exchange, limit_ms: float) -> bytes | None:
+    due_at = now() + limit_ms
     try:
-        piece = exchange.read(TimeLimits(SILENCE_MS))
+        return exchange.read(TimeLimits(limit_ms))
+    except TimeoutError:
+        if not has_passed(due_at + 1):
+            raise  # A punctual timer: the process was not blocked.
+    return exchange.read(TimeLimits(TURN_MS))
+
+
+def _read(exchange: Exchange, parser: FrameParser, silence: SilenceLimit) -> list[Any] | str:
+    """The next frames, or why the stream has ended."""
+    limit_ms = silence.for_read(parser.heartbeat_ms)
+    try:
+        piece = _next_piece(exchange, limit_ms)
         return "the stream has ended" if piece is None else parser.push(piece)
+    except TimeoutError:
+        silence.note_timeout()
+        return f"nothing has arrived for {limit_ms} ms"
     except (*FAILURES, ValueError) as error:
         return describe(error)
 
 
-def batches(cluster: Cluster, path: str, kinds: Mapping[str, type]) -> Generator[list[Any] | None]:
+def batches(
+    cluster: Cluster, path: str, kinds: Mapping[str, type], heartbeat_ms: int | None
+) -> Generator[list[Any] | None]:
     """Yields the frames that have arrived together, and None when a connection has ended."""
     attempts = Attempts(cluster, read(path))
     last_id = None
     knows_query = True  # Nodes of format 2 take only the header, which a proxy may remove.
+    knows_heartbeat = True  # Nodes up to 0.6.0 reject the parameter.
+    silence = SilenceLimit()
     while True:
         headers = {"accept": "text/event-stream"} | ({"last-event-id": last_id} if last_id else {})
         resumed = with_query(path, {"lastEventId": last_id}) if knows_query and last_id else path
-        request = Request("GET", target_of(cluster, resumed), headers, waits=True)
+        asked = with_query(resumed, {"heartbeat_ms": heartbeat_ms}) if knows_heartbeat else resumed
+        request = Request("GET", target_of(cluster, asked), headers, waits=True)
         has_lasted = False
         with closing(Exchange(cluster)) as exchange:
             if (failure := _open(attempts, exchange, request)) is None:
                 parser = FrameParser(kinds, last_id)
                 opened = now()
                 yield [Open()]
-                while not isinstance(frames := _read(exchange, parser), str):
+                while not isinstance(frames := _read(exchange, parser, silence), str):
                     if frames:
                         yield frames
                 last_id, has_lasted = parser.last_id, has_passed(opened + SHORTEST_MS)
                 failure = Failure(f"{attempts.endpoint}: {frames}")
                 yield None
 
-        if failure.problem.get("status") == 400 and resumed != path:
-            knows_query = False
+        if failure.problem.get("status") == 400 and asked != path:
+            if asked != resumed:
+                knows_heartbeat = False
+            else:
+                knows_query = False
             continue
+        knows_heartbeat = True  # The next connection may reach a newer node.
         if isinstance(failure.cause, InvalidArgument):
             raise failure.cause
         if attempts.should_refresh_token(failure):
@@ -82,14 +106,18 @@ def batches(cluster: Cluster, path: str, kinds: Mapping[str, type]) -> Generator
         attempts = Attempts(cluster, read(path)) if has_lasted else attempts
 
 
-def follow(cluster: Cluster, path: str, kinds: Mapping[str, type]) -> Generator[Any]:
-    with closing(batches(cluster, path, kinds)) as stream:
+def follow(
+    cluster: Cluster, path: str, kinds: Mapping[str, type], heartbeat_ms: int | None = None
+) -> Generator[Any]:
+    with closing(batches(cluster, path, kinds, heartbeat_ms)) as stream:
         for frames in stream:
             for frame in frames or ():
                 yield frame
 
 
-def view(cluster: Cluster, path: str, last: int | None) -> Generator[Snapshot]:
+def view(
+    cluster: Cluster, path: str, last: int | None, heartbeat_ms: int | None
+) -> Generator[Snapshot]:
     snapshot = Snapshot()
     backoff = Backoff()
     tasks: str | None = "unfinished"
@@ -103,7 +131,7 @@ def view(cluster: Cluster, path: str, last: int | None) -> Generator[Snapshot]:
                 after_seq = newest[0].seq if newest else 0
                 snapshot = Snapshot(events=tuple(reversed(newest[:last])))
             target = with_query(path, {"after_seq": after_seq, "tasks": tasks})
-            with closing(batches(cluster, target, SESSION_FRAMES)) as stream:
+            with closing(batches(cluster, target, SESSION_FRAMES, heartbeat_ms)) as stream:
                 for frames in stream:
                     backoff = Backoff()
                     snapshot = (
