@@ -351,8 +351,9 @@ static unsigned try_one(struct join *join, const struct address *member, unsigne
             "invite %s\" on a member, then run the command that it prints",
             join->options.name);
     }
-    (void)error_set(&error, STATUS_PERMISSION, "the cluster refused to add this node: %s",
-                    verdict.detail); /* Told below. */
+    (void)error_set(&error,
+                    strcmp(verdict.reason, "removed") == 0 ? STATUS_CLOSED : STATUS_PERMISSION,
+                    "the cluster refused to add this node: %s", verdict.detail); /* Told below. */
     join->options.on_refused(join->options.data, exit_of(&verdict), &error);
     return 0;
 }

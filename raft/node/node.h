@@ -106,6 +106,10 @@ void node_close(struct node *node);
  * commas; "" for any other. As of node_open(); borrowed. */
 const char *node_join_addresses(const struct node *node);
 
+/* Any thread: this node cannot continue. Only the first call reaches on_exit(). NODE_EXIT_REMOVED
+ * with STATUS_CLOSED marks the data directory as that of a removed member. */
+void node_exit_with(struct node *node, enum node_exit why, const struct error *error);
+
 /* Any thread: while there is no leader, also look for members at "n1=HOST:PORT,...". */
 void node_suggest_addresses(struct node *node, const char *list);
 

@@ -382,6 +382,7 @@ static void a_removed_node_is_told_so(void **state)
     start(f);
     await_refusal(f);
     assert_int_equal(f->why, NODE_EXIT_REMOVED);
+    assert_int_equal(f->error.status, STATUS_CLOSED); /* So the node marks its directory. */
 }
 
 static void closing_does_not_wait_for_a_member_that_hangs(void **state)
