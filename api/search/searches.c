@@ -34,9 +34,11 @@ struct search {
     const struct search_query *query; /* The request's state. */
     struct ranking *ranking;
     uint64_t namespace_id;
+    uint64_t number; /* In the order of arrival. */
     uint64_t now_ms; /* Of the first view. */
     struct buffer position;
     bool has_failed;
+    unsigned n_turns;
     /* Of the current slice. */
     uint64_t end_ns;
     unsigned n_items;
@@ -51,6 +53,7 @@ struct search {
 /* It exists only while the thread has searches. */
 struct searches {
     uv_idle_t idle;
+    uint64_t n_begun;
     struct queue queue; /* In the order of their turns. */
 };
 
@@ -264,12 +267,29 @@ static struct search *take_turn(struct searches *searches, size_t *all_row_bytes
     return chosen;
 }
 
+static struct search *oldest_of_namespace(struct searches *searches, struct search *oldest)
+{
+    for (struct search *each = next_search(searches, NULL); each != NULL;
+         each = next_search(searches, each)) {
+        if (each->namespace_id == oldest->namespace_id && each->number < oldest->number &&
+            !each->is_warming) {
+            oldest = each;
+        }
+    }
+    return oldest;
+}
+
 static void on_turn(uv_idle_t *idle)
 {
+    struct searches *searches = CONTAINER_OF(idle, struct searches, idle);
     size_t all_row_bytes = 0;
-    struct search *search = take_turn(CONTAINER_OF(idle, struct searches, idle), &all_row_bytes);
+    struct search *search = take_turn(searches, &all_row_bytes);
     struct ending ending = {.awaited_ms = 0};
 
+    /* With equal shares, all searches of a burst would reach their deadline unfinished. */
+    if (search != NULL && ++search->n_turns % 2 == 0) {
+        search = oldest_of_namespace(searches, search);
+    }
     if (search == NULL) {
         CHECK(uv_idle_stop(idle) == 0);
     } else if (run_slice(search, all_row_bytes, &ending)) {
@@ -325,7 +345,7 @@ static void begin(struct request *request, struct view *view)
         query->deadline_ms = api_now_ms(thread) + SEARCH_LONGEST_MS;
     }
     if (thread->searches == NULL) {
-        thread->searches = memory_new(sizeof *thread->searches);
+        thread->searches = memory_new_zeroed(1, sizeof *thread->searches);
         queue_init(&thread->searches->queue);
         CHECK(uv_idle_init(&thread->loop, &thread->searches->idle) == 0);
     }
@@ -334,6 +354,7 @@ static void begin(struct request *request, struct view *view)
                               .query = query,
                               .ranking = ranking_new(query),
                               .namespace_id = ns.id,
+                              .number = thread->searches->n_begun++,
                               .now_ms = view->now_ms,
                               .has_batches = store_exceeds_memory(thread->store),
                               .warmed.deliver = on_warmed};

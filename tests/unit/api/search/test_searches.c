@@ -86,6 +86,10 @@ static void values_and_rows_may_have_so_many_bytes(void **state)
     search_large(f, BODY(",\"limit\":3,\"filter\":{\"a\":null,\"b\":null}"), 200, "\"scanned\":4");
     search_large(f, BODY(",\"limit\":4"), 413, "the best rows have more than 16 MiB");
     search_large(f, BODY(",\"filter\":{\"a\":1,\"b\":1,\"c\":1}"), 413, "more than 8 MiB");
+    for (unsigned first = 4; first < 64; first += 10) {
+        put_items(f, first, 10, 4 << 20);
+        state_flush(f->node->state);
+    }
     for (size_t n = 5; n <= 6; n++) { /* Each holds 12 MiB. */
         for (size_t i = 0; i < n; i++) {
             replies[i] = without_deadline(start(f, "default", BODY(",\"limit\":3")));
@@ -96,10 +100,6 @@ static void values_and_rows_may_have_so_many_bytes(void **state)
             api_free(replies[i]);
         }
         assert_int_equal(n_refused, n - 5);
-    }
-    for (unsigned first = 4; first < 64; first += 10) {
-        put_items(f, first, 10, 4 << 20);
-        state_flush(f->node->state);
     }
     search_large(f, BODY(",\"values\":false"), 200, "\"scanned\":64");
     put_items(f, 64, 1, 20);
@@ -127,6 +127,25 @@ static void a_thread_and_a_namespace_may_have_so_many_searches(void **state)
     assert_false(replies[1]->is_done);
     for (unsigned i = 0; i < SEARCHES_OF_THREAD; i++) {
         expect_end(f, replies[i], 200, "\"scanned\":0");
+    }
+}
+
+/* A slice reads at least one item, however slow the machine is. */
+static void the_oldest_search_of_a_burst_gets_half_of_the_turns(void **state)
+{
+    struct api_fixture *f = *state;
+    struct reply *replies[16];
+
+    put_items(f, 0, 16, 4 << 20);
+    for (size_t i = 0; i < 16; i++) {
+        replies[i] = without_deadline(start(f, "default", BODY(",\"values\":false")));
+    }
+    for (unsigned i = 0; i < 2 * 16 + 1; i++) {
+        api_turn(f);
+    }
+    assert_true(replies[0]->is_done);
+    for (size_t i = 0; i < 16; i++) {
+        expect_end(f, replies[i], 200, "\"scanned\":16");
     }
 }
 
@@ -232,6 +251,7 @@ int main(void)
         TEST(a_prefix_may_have_so_many_items),
         TEST(values_and_rows_may_have_so_many_bytes),
         TEST(a_thread_and_a_namespace_may_have_so_many_searches),
+        TEST(the_oldest_search_of_a_burst_gets_half_of_the_turns),
         TEST(an_end_user_may_have_so_many_searches),
         TEST(a_search_needs_the_right_for_its_prefix),
         TEST(an_interrupted_search_gives_no_part_of_its_answer),
