@@ -101,6 +101,7 @@ libapi_a_SOURCES = \
 	api/search/ranking.c api/search/ranking.h \
 	api/search/searches.c \
 	api/search/vector.c api/search/vector.h \
+	api/search/vector_blocks.c api/search/vector_blocks.h \
 	api/server/client_socket.c api/server/client_socket.h \
 	api/server/connection.c api/server/connection.h \
 	api/server/connection_output.c \
@@ -287,6 +288,7 @@ unit_tests += \
 	tests/unit/api/metrics/test_metrics_page \
 	tests/unit/api/render/test_render \
 	tests/unit/api/search/test_searches \
+	tests/unit/api/search/test_vector \
 	tests/unit/api/server/test_console \
 	tests/unit/api/server/test_listener \
 	tests/unit/api/server/test_openapi \

@@ -8,6 +8,7 @@
 #include "storage/json/jsonwalk.h"
 
 #define INTEGER_PEAK  4095 /* Times 128 and VECTOR_DIMENSIONS, this fits in 31 bits. */
+#define MOST_GROUPS   ((VECTOR_DIMENSIONS + 2) / 3) /* Of four characters. */
 #define ENOUGH_DIGITS UINT64_C(100000000000000000)
 
 static struct vector_score without_score(enum vector_verdict verdict, size_t dimensions)
@@ -161,7 +162,7 @@ static size_t read_bytes(struct slice text, int8_t *bytes)
     uint8_t last[4];
     uint32_t seen = 0;
 
-    if (n_groups == 0 || n_groups > (VECTOR_DIMENSIONS + 2) / 3 || text.size % 4 != 0) {
+    if (n_groups == 0 || n_groups > MOST_GROUPS || text.size % 4 != 0) {
         return 0;
     }
     for (size_t i = 0; i + 1 < n_groups; i++) {
@@ -179,20 +180,22 @@ static size_t read_bytes(struct slice text, int8_t *bytes)
 static struct vector_score score_compact(const struct vector_query *query, struct slice text)
 {
     int8_t bytes[VECTOR_DIMENSIONS + 3];
-    const size_t n = read_bytes(text, bytes);
-    int32_t product = 0;
-    int32_t squares = 0;
+    struct vector_sums sums = vector_blocks_sum(query->blocks, query->n_blocks, text);
+    const size_t n = read_bytes(slice_from(text, sums.dimensions / 3 * 4), bytes);
 
-    if (n != query->dimensions) {
-        return without_score(n == 0 ? VECTOR_MALFORMED : VECTOR_OTHER_LENGTH, n);
+    if (n == 0 || text.size / 4 > MOST_GROUPS) {
+        return without_score(VECTOR_MALFORMED, 0);
+    }
+    if (sums.dimensions + n != query->dimensions) {
+        return without_score(VECTOR_OTHER_LENGTH, sums.dimensions + n);
     }
     for (size_t i = 0; i < n; i++) {
         const int16_t x = (int16_t)bytes[i];
 
-        product += x * query->integers[i];
-        squares += x * x;
+        sums.product += x * query->integers[sums.dimensions + i];
+        sums.squares += x * x;
     }
-    return cosine(product, squares, query->integers_length);
+    return cosine(sums.product, sums.squares, query->integers_length);
 }
 
 /* --- Queries and members --- */
@@ -217,6 +220,7 @@ bool vector_read_query(struct slice place, struct vector_query *query)
         query->integers[i] = (int16_t)lround(INTEGER_PEAK * query->numbers[i]);
         squares += query->integers[i] * query->integers[i];
     }
+    query->n_blocks = vector_blocks_prepare(query->integers, n, query->blocks);
     query->dimensions = n;
     query->length = sqrt(product_of(query->numbers, query->numbers, n));
     query->integers_length = sqrt(squares);

@@ -3,6 +3,7 @@
 #ifndef HOLDFAST_API_VECTOR_H
 #define HOLDFAST_API_VECTOR_H
 
+#include "api/search/vector_blocks.h"
 #include "base/core/buffer.h"
 #include "base/core/error.h"
 
@@ -15,6 +16,8 @@ struct vector_query {
     double integers_length;
     double numbers[VECTOR_DIMENSIONS];
     int16_t integers[VECTOR_DIMENSIONS];
+    size_t n_blocks; /* 0: only the portable code runs. */
+    struct vector_block blocks[VECTOR_DIMENSIONS / VECTOR_BLOCK_DIMENSIONS];
 };
 
 enum vector_verdict {

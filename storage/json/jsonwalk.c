@@ -2,6 +2,8 @@
 
 #include "storage/json/jsontext.h"
 
+#define BLOCK_BYTES 16U
+
 static struct slice after_byte(struct slice text)
 {
     return text.size == 0 ? text : jsonwalk_start(slice_from(text, 1));
@@ -26,6 +28,30 @@ static size_t string_size(struct slice place)
     return 0;
 }
 
+/* Without branches, so that the compiler uses vector instructions. */
+static bool has_quote_or_bracket(const uint8_t block[BLOCK_BYTES])
+{
+    uint8_t found = 0;
+
+    for (unsigned i = 0; i < BLOCK_BYTES; i++) {
+        const uint8_t curly = block[i] | ('[' ^ '{');
+
+        found |= (uint8_t)((block[i] == '"') | (curly == '{') | (curly == '}'));
+    }
+    return found != 0;
+}
+
+/* The opening bracket of an array, and the whole blocks of numbers that follow it. */
+static size_t numbers_size(struct slice place)
+{
+    size_t size = 1;
+
+    while (place.size - size >= BLOCK_BYTES && !has_quote_or_bracket(place.data + size)) {
+        size += BLOCK_BYTES;
+    }
+    return size;
+}
+
 struct slice jsonwalk_skip(struct slice place)
 {
     size_t depth = 0;
@@ -41,6 +67,8 @@ struct slice jsonwalk_skip(struct slice place)
         }
         if (byte == '"') {
             size = string_size(slice_from(place, at));
+        } else if (byte == '[') {
+            size = numbers_size(slice_from(place, at));
         }
         depth += byte == '{' || byte == '[';
         depth -= closes;
