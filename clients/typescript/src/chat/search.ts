@@ -22,14 +22,34 @@ export interface ChatHit extends ChatSummary {
 /** The current messages of a session, the oldest first. `content` is a text, or a list of parts. */
 export type ReadMessages = (session_id: string) => Promise<{ id: string; role: string; content?: unknown }[]>
 
-/** Removes the differences of case, accents and compatibility forms. Each character's length is independent of the others. */
+// Accents, the optional marks of Hebrew and Arabic, and invisible characters. Indic and Japanese marks distinguish words.
+const IGNORED =
+  /[\u0300-\u036f\u0591-\u05bd\u05bf\u05c1\u05c2\u05c4\u05c5\u05c7\u064b-\u065f\u0670\u0640\u00ad\u061c\u200b-\u200f\u202a-\u202e\u2060-\u2069]|[\ufe00-\ufe0f]/g
+// What people type for characters that Unicode does not decompose.
+const TYPED = {
+  "'": '‘’‚‛ʼ\u05f3',
+  '"': '“”„‟«»\u05f4',
+  '-': '‐‒–—―−\u05be',
+  ae: 'æ',
+  d: 'đð',
+  h: 'ħ',
+  l: 'ł',
+  o: 'ø',
+  oe: 'œ',
+  ss: 'ß',
+  σ: 'ς',
+}
+const PLAIN = new Map(Object.entries(TYPED).flatMap(([plain, others]) => [...others].map((other) => [other, plain])))
+const REPLACED = new RegExp(`[${Object.values(TYPED).join('')}]`, 'g')
+
+/** Removes the differences of case, accents and typography. Each character's length is independent of the others. */
 const fold = (text: string): string =>
   text
     .normalize('NFKD')
-    .replace(/[\u0300-\u036f]/g, '')
+    .replace(IGNORED, '')
     .toUpperCase()
     .toLowerCase()
-    .replaceAll('ς', 'σ')
+    .replace(REPLACED, (character) => PLAIN.get(character) as string)
 
 export function termsOf(query: unknown): [string, ...string[]] {
   const terms = typeof query === 'string' && query.length <= LONGEST_QUERY ? fold(query).match(/\S+/g) : null

@@ -90,6 +90,13 @@ test('case and accents do not matter, and the snippet keeps them', async () => {
     ['strasse', 'ﬁne ', 'Straße', ''],
     ['οδοσ', '', 'ΟΔΌΣ', ' 1'],
     ['istanbul', 'e\u0301', 'İstanbul', ''],
+    ["don't", 'I ', 'don’t', ' know'],
+    ['“e–mail”', 'an ', '"e\u2011mail"', ''],
+    ['lodz', 'Æ ', 'Łódź', '.'],
+    ['oeuvre', 'GROẞE ', 'Œuvre', ''],
+    ['hyphen', '\u200b', 'hy\u00adphen', 's'],
+    ['שלום', '', 'שָׁלוֹם', ''],
+    ['محمد', '', 'مُحَـمَّد', ''],
     ['<b>', '', '＜b＞', '&'],
     ['東京', '😀'.repeat(60), '東京', `x${'😀'.repeat(59)}`],
   ]
@@ -98,6 +105,13 @@ test('case and accents do not matter, and the snippet keeps them', async () => {
     await store('chat', [text(`${i}`, 'user', more + before + match + after + more)])
     assert.deepEqual((await find(query))[0].snippet, { before, match, after })
   }
+})
+
+test('Indic and Japanese marks distinguish words', async () => {
+  const { store, find } = await open(chatHandler)
+  await store('chat', [text('1', 'user', 'काम がき')])
+  assert.equal((await find('काम がき')).length, 1)
+  for (const query of ['कम', 'かき']) assert.deepEqual(await find(query), [])
 })
 
 test('a query has 1 to 8 words, and at most 256 units', async () => {
