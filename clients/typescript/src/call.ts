@@ -1,6 +1,6 @@
 // One call: its attempts until one is answered, or its deadline.
 import * as is from './arguments.js'
-import { Attempts, QUEUED, isFailure, textOf, type Failure } from './attempts.js'
+import { Attempts, QUEUED, isFailure, textOf, type Failure, type Outcome } from './attempts.js'
 import type { Cluster, Scope } from './cluster.js'
 import {
   Aborted,
@@ -14,7 +14,7 @@ import {
 import type { Gate } from './gate.js'
 import { runInside } from './hooks.js'
 import { withQuery, type Operation } from './operation.js'
-import { changeIn, isFromNode } from './replies.js'
+import { changeIn, isFromNode, mayBeValue } from './replies.js'
 import { now } from './time.js'
 import type { HttpRequest, HttpResponse } from './transport.js'
 import type { ReadOptions, WriteOptions } from './types.js'
@@ -31,6 +31,12 @@ export interface Reply<Body = unknown> {
   body: Body
 }
 
+/** For an item whose response lacks a node's headers: another read of that item, whose body identifies a node. */
+interface Fallback {
+  operation: Operation
+  accept: (body: unknown) => boolean
+}
+
 export interface SendOptions extends ReadOptions, WriteOptions {
   /** Replaces the operation before each attempt but the first. Only for those without a key. */
   renew?: () => Operation
@@ -44,6 +50,7 @@ export interface SendOptions extends ReadOptions, WriteOptions {
   queue?: 'calls' | 'background' | 'none'
   /** The caller needs only the outcome, so the body is not parsed unless a hook can see it. */
   ignoreBody?: boolean
+  fallback?: Fallback
 }
 
 export const targetOf = (cluster: Cluster, path: string): string =>
@@ -164,11 +171,27 @@ async function sendWithRetries<Body>(
   const timeOut = ({ reason, isTimeout }: Failure): HoldfastError =>
     giveUp(`no success within ${deadline_ms} ms (${reason}${isTimeout ? earlier : ''})`)
 
+  const send = (request: HttpRequest, wait_ms?: number): Promise<Outcome> => {
+    if (addedHeaders) request.headers = { ...addedHeaders, ...request.headers }
+    return attempts.send(request, { wait_ms, end, gate, onWait: options.onWait })
+  }
+  // A refusal may come from a gateway that allows only GET, so it never becomes the outcome of the call.
+  const fallBack = async ({ operation, accept }: Fallback, reason: string): Promise<Reply<Body> | undefined> => {
+    const request = requestOf(scope, operation, options)
+    const outcome = await send(request)
+    const reply = isFailure(outcome) ? undefined : replyOf<Body>(request, barePathOf(cluster, operation), outcome)
+    if (reply !== undefined && accept(reply.body)) return reply
+    if (!cluster.hasWarnedOfHeaders && !signal?.aborted) {
+      cluster.hasWarnedOfHeaders = true
+      cluster.warn(new HoldfastError(`${reason}; a gateway must expose these headers, and a mock must send one`, facts))
+    }
+    return undefined
+  }
+
   for (let operation = first; !signal?.aborted; operation = options.renew?.() ?? first) {
     const began = now()
     const request = requestOf(scope, operation, options, idempotency_key)
-    if (addedHeaders) request.headers = { ...addedHeaders, ...request.headers }
-    let outcome = await attempts.send(request, { wait_ms: operation.wait_ms, end, gate, onWait: options.onWait })
+    let outcome = await send(request, operation.wait_ms)
     if (!isFailure(outcome)) {
       const { response } = outcome
       const reply = replyOf<Body>(request, path, outcome, options.ignoreBody && cluster.aroundRequest === undefined)
@@ -177,7 +200,12 @@ async function sendWithRetries<Body>(
         if (change === undefined) return reply
         throw new HoldfastError(change, { ...facts, may_be_executed: true }, { status: response.status })
       }
-      const reason = `the response ${response.status} from ${attempts.endpoint} did not come from a Holdfast node`
+      let reason = `the response ${response.status} from ${attempts.endpoint} did not come from a Holdfast node`
+      if (options.fallback !== undefined && mayBeValue(response, outcome.body)) {
+        reason += ', or lacks the headers ETag and Holdfast-Revision'
+        const second = await fallBack(options.fallback, reason)
+        if (second !== undefined) return second
+      }
       outcome = { reason, problem: {}, isUncertain: true }
     }
 

@@ -30,6 +30,7 @@ export class Cluster {
   current: number
   /** The highest that a response has shown. */
   revision = 0
+  hasWarnedOfHeaders = false
 
   constructor(given: HoldfastOptions, platform: Platform) {
     checkOptions(given, 'options')

@@ -5,7 +5,7 @@ import type { Scope } from './cluster.js'
 import { decodeMember } from './encoding.js'
 import { unlessAbsent } from './errors.js'
 import { LIST, List, type ListOptions } from './list.js'
-import { withQuery, write } from './operation.js'
+import { withQuery, write, type Operation } from './operation.js'
 import type { CallOptions, Conditions, ItemRow, ReadOptions, WriteOptions } from './types.js'
 import { numbersOf, type Vector } from './vectors.js'
 
@@ -71,6 +71,8 @@ const checkSearch = is.object(
 
 const checkFilters = is.object({ prefix: is.text, after: is.text, before: is.text, values: is.boolean, ...LIST })
 
+const readItems = (keys: string[]): Operation => ({ ...write('POST', 'items', { keys }), kind: 'read' })
+
 /** Keys with values. A value is JSON, or a `Uint8Array`. */
 export class Items {
   readonly #scope: Scope
@@ -81,8 +83,22 @@ export class Items {
 
   /** Undefined if there is no such item. */
   async get<Value = unknown>(key: string, options: ReadOptions = {}): Promise<Item<Value> | undefined> {
-    const reply = await unlessAbsent(call<Value>(this.#scope, build.get(itemPath(key), options), options))
-    if (reply === undefined) return undefined
+    const operation = build.get(itemPath(key), options)
+    let isMissing = false
+    let row: ItemRow | undefined
+    const accept = (body: unknown): boolean => {
+      const { items, missing } = Object(body) as { items?: (ItemRow | undefined)[]; missing?: unknown }
+      row = Array.isArray(items) ? items.find((each) => each?.key === key) : undefined
+      isMissing = Array.isArray(missing) && missing.includes(key)
+      return row !== undefined || isMissing
+    }
+    const fallback = { operation: readItems([key]), accept }
+    const reply = await unlessAbsent(call<Value>(this.#scope, operation, { ...options, fallback }))
+    if (reply === undefined || isMissing) return undefined
+    if (row !== undefined) {
+      const { value, revision, expires_at } = decodeMember<Item<Value>>(row, 'value')
+      return { key, value, revision, expires_at }
+    }
     const revision = Number(/\d+/.exec(reply.header('etag') ?? '')) // Proxies turn "8" into W/"8" or "8-gzip".
     const value = (reply.body === undefined ? new Uint8Array() : reply.body) as Value // No bytes come without a type.
     return { key, value, revision, expires_at: reply.header('holdfast-expires-at') ?? null }
@@ -99,10 +115,9 @@ export class Items {
     const distinct = [...new Set(keys)]
     for (let i = 0; i < distinct.length; i += MOST_KEYS) {
       for (let wanted = distinct.slice(i, i + MOST_KEYS); wanted.length > 0;) {
-        const operation = { ...write('POST', 'items', { keys: wanted }), kind: 'read' as const }
         const { items, remaining } = await bodyOf<{ items: ItemRow[]; remaining: string[] }>(
           this.#scope,
-          operation,
+          readItems(wanted),
           options,
         )
         for (const row of items) found.set(row.key, decodeMember(row, 'value'))

@@ -21,6 +21,10 @@ export function isFromNode(method: string, path: string, response: HttpResponse,
   return !(method === 'GET' && ITEM.test(path)) && MEMBERS.some((member) => member in Object(body))
 }
 
+/** Whether a response looks like an item's value, from which a gateway has removed the headers. */
+export const mayBeValue = ({ header }: HttpResponse, body: Uint8Array): boolean =>
+  !header('holdfast-revision') && (header('content-type')?.startsWith('application/') ?? body.length === 0)
+
 /** `new Response(text)` has the type `text/plain`, also if the text is JSON. */
 const isJson = (text: unknown): boolean => /^\s*[[{"\d]/.test(text as string)
 

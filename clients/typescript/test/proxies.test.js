@@ -132,6 +132,38 @@ test('everything works behind a proxy that removes unknown response headers', as
     assert.equal((await cli(...words.split(' '))).ok, true, words)
 })
 
+const hiding = ({ headers }) => Object.keys(headers).forEach((name) => /^(etag|holdfast-)/.test(name) && delete headers[name])
+
+test('get works behind a gateway that also hides ETag, and reports nothing', async (t) => {
+  const errors = []
+  const { url } = await behind(t, { onResponse: hiding })
+  const hf = new Holdfast({ endpoints: [url], onError: (error) => errors.push(error.message) })
+  for (const value of [{ items: [], missing: ['hidden'] }, null, new Uint8Array(0), Uint8Array.of(1)]) {
+    await direct.items.put('hidden', value, { ttl_ms: 600_000 })
+    assert.deepEqual(await hf.items.get('hidden'), { ...(await direct.items.get('hidden')), value })
+  }
+  assert.equal(await hf.items.get('hidden/none'), undefined)
+  assert.doesNotMatch(errors.join(), /did not come from/)
+})
+
+test('after a bare value, only a response that names the key is believed', async (t) => {
+  const responses = [
+    [404, '{"type":"/problems/not-found","resource":"item"}'],
+    [405, '{}'],
+    [200, '{"items":[{"key":"other","value":1}],"missing":["other"]}'],
+    [200, '{"items":[],"missing":["k"]}'],
+  ]
+  const answer = (outgoing) => {
+    const [status, body] = outgoing.req.method === 'GET' ? [200, '{"status":"maintenance"}'] : responses.shift()
+    outgoing.writeHead(status, { 'content-type': 'application/json', 'cache-control': 'no-store' }).end(body)
+  }
+  const { mock } = t.mock.method(console, 'warn', () => {})
+  assert.equal(await (await behind(t, { answer })).hf.items.get('k'), undefined)
+  assert.deepEqual(responses, [])
+  assert.equal(mock.calls.length, 1)
+  assert.match(mock.calls[0].arguments[0], /ETag and Holdfast-Revision/)
+})
+
 test('a replaced fetch needs no headers', async () => {
   const fetch = async (_, { method }) =>
     new Response(method === 'GET' ? '{"a":1}' : '{}', { headers: { 'content-type': 'application/json' } })

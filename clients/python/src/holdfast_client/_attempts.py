@@ -23,7 +23,7 @@ from ._errors import (
 from ._http import Request, TimeLimits, describe, is_untrusted
 from ._ids import new_id
 from ._operation import Operation, Options, given, with_query
-from ._replies import change_in, is_from_node
+from ._replies import change_in, is_from_node, may_be_value
 from ._rows import Reply
 from ._settings import Endpoint
 from ._time import Backoff, has_passed, now
@@ -51,6 +51,7 @@ class Failure:
     retry_after_ms: float | None = None
     cause: BaseException | None = None
     is_timeout: bool = False
+    may_be_value: bool = False
 
 
 def _parse_problem(status: int, headers: Mapping[str, str], body: bytes) -> dict[str, Any]:
@@ -267,15 +268,24 @@ class Call(Attempts):
             value = _decode(headers.get("content-type", ""), body)
         except ValueError as error:
             cause = error
-        if cause or not is_from_node(self.method, self.path, status, headers, value):
+        path = request.target.partition("?")[0]
+        if cause or not is_from_node(request.method, path, status, headers, value):
             self.may_be_executed = self.is_write
             reason = f"the response {status} from {self.endpoint} did not come from a Holdfast node"
-            return Failure(reason, cause=cause)
+            return Failure(reason, cause=cause, may_be_value=may_be_value(headers, body))
         is_create_only = request.headers.get("if-none-match") == "*"
         if change := change_in(self.method, self.path, is_create_only, status, value):
             self.may_be_executed = True
             raise self.error_of(Failure(change, {"status": status}))
         return Reply(status, headers, value)
+
+    def note_missing_headers(self, failure: Failure) -> Failure:
+        reason = f"{failure.reason}, or lacks the headers ETag and Holdfast-Revision"
+        if not self.cluster.has_warned_of_headers:
+            self.cluster.has_warned_of_headers = True
+            advice = "a gateway must expose these headers, and a mock must send one"
+            logger.warning("%s %s: %s; %s", self.method, self.path, reason, advice)
+        return replace(failure, reason=reason)
 
     def _give_up(self, failure: Failure, lead: str) -> HoldfastError:
         return self.error_of(failure, OutcomeUnknown if self.may_be_executed else Unavailable, lead)

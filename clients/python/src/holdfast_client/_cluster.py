@@ -55,6 +55,7 @@ class Cluster:
         """The index of the endpoint at which calls begin."""
         self.revision = 0
         """The highest that a response has shown."""
+        self.has_warned_of_headers = False
         self.draft_senders: dict[int, DraftSender] = {}
         """By process: a fork copies no thread."""
 

@@ -29,6 +29,8 @@ class Operation:
     or_skip: bool = False
     is_urgent: bool = False
     """It does not queue behind other calls, so its sender must limit the number in flight."""
+    item_key: str | None = None
+    """It reads this item, which `read_items` can also do if a gateway hides the headers."""
 
 
 def given(options: Options, name: str, default: Any = None) -> Any:
@@ -109,3 +111,7 @@ def transaction_of(steps: Sequence[Operation], fence: str | None = None) -> Oper
     return Operation(
         "POST", "transactions", "read" if is_read else "write", body=b'{"ops":[%s]}' % ops
     )
+
+
+def read_items(keys: Sequence[str]) -> Operation:
+    return Operation("POST", "items", "read", body=encode({"keys": keys}))

@@ -8,12 +8,18 @@ from collections.abc import Mapping
 from typing import Any
 from urllib.parse import unquote
 
+from ._rows import Reply
+
 # Each JSON response below /v1/namespaces has one of these members.
 MEMBERS = {"revision", "items", "results", "tasks", "epoch", "last_seq", "seq", "parts", "more"}
 MEMBERS |= {"deleted", "next_batch"}
 ITEM = re.compile(r"/v1/namespaces/[^/]+/items/(.+)")
 CREATABLE = re.compile(r"/v1/namespaces/[^/]+/(items|sessions|schedules)/")
 WITHOUT_BODY = re.compile(r"DELETE |POST .*/(touch|release)$|POST /v1/namespaces/[^/]+/items/")
+
+
+class ItemsReply(Reply):
+    """The response to `read_items`, in place of an item's value."""
 
 
 def is_from_node(
@@ -32,6 +38,22 @@ def is_from_node(
     if method == "GET" and path.endswith("/export"):
         return not content_type.startswith("text/")
     return isinstance(body, dict) and not MEMBERS.isdisjoint(body)
+
+
+def may_be_value(headers: Mapping[str, str], body: bytes) -> bool:
+    """Whether a response looks like an item's value, from which a gateway removed the headers."""
+    kind = headers.get("content-type")
+    return "holdfast-revision" not in headers and (
+        kind.startswith("application/") if kind else not body
+    )
+
+
+def names_item(body: Any, key: str) -> bool:
+    """Whether this is a node's response to `read_items` for that key."""
+    match body:
+        case {"items": [{"key": named}]} | {"items": [], "missing": [named]}:
+            return bool(named == key)
+    return False
 
 
 def change_in(method: str, path: str, is_create_only: bool, status: int, body: Any) -> str | None:

@@ -28,6 +28,7 @@ from holdfast_client import (
     new_id,
 )
 from holdfast_client._io_async import sleep_until
+from relay import Relay
 from servers import serving
 
 EVENT = {"type": "t", "data": 1}
@@ -429,3 +430,26 @@ async def test_a_bulk_retry_is_not_sent_to_nodes_that_would_ignore_its_filter(fa
     with pytest.raises(HoldfastError, match="feature level 3"):
         await fake.client().as_async().agents.retry("a", error_type="Timeout")
     assert len(requests) == 1
+
+
+async def test_get_works_behind_a_gateway_that_hides_all_headers(cluster, hf):
+    with Relay(cluster.endpoints[0]) as relay:
+        async with aclosing(AsyncHoldfast([relay.endpoint])) as behind:
+            for value in ({"items": [], "missing": ["hidden"]}, None, b"", b"1"):
+                hf.items.put("hidden", value, ttl_ms=600_000)
+                assert await behind.items.get("hidden") == hf.items.get("hidden")
+            assert await behind.items.get("hidden/none") is None
+
+
+async def test_after_a_bare_value_only_a_response_that_names_the_key_is_believed(fake, caplog):
+    bare = {**ok({"status": "maintenance"}), "bare": True}
+    requests = script(
+        fake,
+        *(bare, problem(404, "not-found", resource="item")),
+        *(bare, ok({"items": [], "missing": ["other"]})),
+        *(bare, ok({"items": [], "missing": ["k"]})),
+    )
+    assert await AsyncHoldfast(["a:1", "b:1", "c:1"]).items.get("k") is None
+    assert len(requests) == 6
+    [warning] = [each.message for each in caplog.records if each.levelname == "WARNING"]
+    assert "ETag and Holdfast-Revision" in warning

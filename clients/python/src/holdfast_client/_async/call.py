@@ -10,7 +10,8 @@ from .._errors import NotFound, is_absence
 from .._hooks import RequestInfo, around_request
 from .._http import FAILURES, TimeLimits
 from .._io_async import AsyncExchange, prepare_token, sleep_until, turn
-from .._operation import Operation, Options
+from .._operation import Operation, Options, read_items
+from .._replies import ItemsReply, names_item
 from .._rows import Reply
 from .._time import now
 
@@ -50,6 +51,12 @@ async def _attempts(
             began = now()
             if isinstance(outcome := await _attempt(state, operation), Reply):
                 return outcome
+            if outcome.may_be_value and (key := operation.item_key) is not None:
+                # A gateway may allow only GET, so a refusal never becomes the outcome of the call.
+                second = await _attempt(state, read_items([key]))
+                if isinstance(second, Reply) and names_item(second.body, key):
+                    return ItemsReply(second.status, second.headers, second.body)
+                outcome = state.note_missing_headers(outcome)
             retry_at = state.plan_retry(outcome)
             state.on_wait()
             await sleep_until(retry_at)

@@ -7,7 +7,8 @@ from .. import _builders as build
 from .. import _checks as check
 from .. import _options as opt
 from .._cluster import Scope
-from .._operation import given, with_query, write
+from .._operation import given, read_items, with_query, write
+from .._replies import ItemsReply
 from .._rows import FoundItem, FoundItems, Item, ItemRow, load
 from .._vectors import Vector, numbers_of
 from .call import call, call_unless_absent
@@ -31,9 +32,11 @@ class AsyncItems:
         self._scope = scope
 
     async def get(self, key: str, **options: Unpack[opt.ReadOptions]) -> Item | None:
-        operation = build.get(build.item_path(key), options)
+        operation = replace(build.get(build.item_path(key), options), item_key=key)
         if (reply := await call_unless_absent(self._scope, operation, options)) is None:
             return None
+        if isinstance(reply, ItemsReply):
+            return next((load(Item, row) for row in reply.body["items"]), None)
         tag = re.search(r"\d+", reply.headers.get("etag", ""))  # Proxies make it W/"8" or "8-gzip".
         value = reply.body if "content-type" in reply.headers else b""  # No bytes have no type.
         expires_at = reply.headers.get("holdfast-expires-at")
@@ -52,8 +55,7 @@ class AsyncItems:
         for start in range(0, len(distinct), MOST_KEYS):
             wanted = distinct[start : start + MOST_KEYS]
             while wanted:
-                operation = replace(write("POST", "items", {"keys": wanted}), kind="read")
-                reply = await call(self._scope, operation, options)
+                reply = await call(self._scope, read_items(wanted), options)
                 found |= {row["key"]: load(ItemRow, row) for row in reply.body["items"]}
                 wanted = reply.body["remaining"]
         return found
