@@ -1,6 +1,7 @@
 """Searches by meaning: the client, the store, and the manual's example with a real model."""
 
 import array
+import asyncio
 import json
 import re
 import subprocess
@@ -100,6 +101,57 @@ def test_reindex_embeds_what_lacks_vectors_and_leaves_what_changes_meanwhile(hf)
     store = HoldfastStore(hf, index=index_of(embed=embed))
     assert [store.reindex(NS) for _ in range(3)] == [101, 1, 0]
     assert [keys(store.search(NS, query=query, limit=1)) for query in "ac"] == [["own"], ["k0"]]
+
+
+def test_reindex_embeds_what_had_none_of_the_earlier_fields(hf):
+    wrong, right = (
+        HoldfastStore(hf, index=index_of(fields=[name])) for name in ("text", "content")
+    )
+    wrong.put(NS, "found", {"content": "a"})
+    wrong.put(NS, "hidden", {"content": "a"}, index=False)
+    wrong.put(NS, "other", {"number": 1})
+    assert [right.reindex(NS), right.reindex(NS)] == [1, 0]
+    assert keys(right.search(NS, query="a")) == ["found"]
+
+
+async def test_reindex_embeds_one_at_a_time_after_an_error_and_names_the_rejected_memory(hf):
+    calls = []
+
+    def embed(texts):
+        calls.append("".join(texts))
+        if len(texts) > 1 or texts == ["b"]:
+            raise OverflowError
+        return letters(texts)
+
+    HoldfastStore(hf).batch(PutOp(NS, key, {"text": key}) for key in "abcd")
+    store = HoldfastStore(hf, index=index_of(embed=embed))
+    for reindex in store.areindex, lambda namespace: asyncio.to_thread(store.reindex, namespace):
+        with pytest.raises(OverflowError, match=r"the memory 'b' in \('notes',\)"):
+            await reindex(NS)
+    assert calls == ["abcd", "a", "b", "bcd", "b"]
+    store.put(NS, "b", {"text": "b"}, index=False)
+    assert (store.reindex(NS), sorted(keys(store.search(NS, query="a")))) == (2, ["a", "c", "d"])
+
+
+async def test_the_model_gets_16_calls_at_a_time_and_delays_no_other_call(hf):
+    calls, is_full, released = [], asyncio.Event(), asyncio.Event()
+
+    async def embed(texts):
+        calls.append(texts)
+        if len(calls) == 16:
+            is_full.set()
+        await released.wait()
+        return letters(texts)
+
+    store = HoldfastStore(hf, index=index_of(embed=embed))
+    puts = [store.aput(NS, str(i), {"text": "a"}) for i in range(16)]
+    waiting = asyncio.gather(*puts, store.asearch(NS, query="a"))
+    async with asyncio.timeout(60):
+        await is_full.wait()
+        assert (await store.aget(NS, "0"), len(calls)) == (None, 16)
+    released.set()
+    await waiting
+    assert len(calls) == 17
 
 
 def test_the_filters_of_a_query_are_those_of_a_scan(hf):

@@ -16,7 +16,7 @@ export interface HoldfastIndexConfig {
   embeddings: { embedDocuments(texts: string[]): Promise<Vector[]>; embedQuery(text: string): Promise<Vector> }
   /** The paths of the texts to embed. The default, `['$']`, is the whole value. */
   fields?: string[]
-  /** A search uses only the vectors that were stored with this name. Change it together with the model. */
+  /** A search uses only the vectors that were stored with this name. Change it with the model, `dims` or `fields`. */
   model: string
 }
 
@@ -69,6 +69,11 @@ export class StoreIndex {
     return [...new Set(texts)].filter((text): text is string => Boolean(text?.trim()))
   }
 
+  #lacksVectors(memory: Stored): boolean {
+    const vectors = memory[this.#field] as string[] | null | undefined
+    return vectors == null || (vectors.length === 0 && this.#textsOf(memory).length > 0)
+  }
+
   #checked(vector: Vector | undefined): Vector {
     if (vector?.length === this.config.dims) return vector
     throw new InvalidArgument(
@@ -105,15 +110,28 @@ export class StoreIndex {
     return items.slice(offset).map((row) => ({ ...memoryOf(row), score: row.score }))
   }
 
+  async #embedAlone(memory: Stored): Promise<void> {
+    try {
+      await this.embed([memory])
+    } catch (error) {
+      // The error belongs to the provider, and its message may be read-only.
+      const name = `${JSON.stringify(memory.key)} in ${JSON.stringify(memory.namespace)}`
+      console.warn(`holdfast-client: reindex() could not embed the memory ${name}`)
+      throw error
+    }
+  }
+
   async reindex(namespace: string[]): Promise<number> {
     const list = this.hf.items.list<Stored>({ prefix: prefixOf(namespace), values: true, limit: 100, ...CURRENT })
     let count = 0
     for (let cursor: string | null | undefined; cursor !== null;) {
       const page = await list.page(cursor)
       page.items.forEach(memoryOf)
-      const rows = page.items.filter(({ value }) => value?.[this.#field] == null)
-      await this.embed(rows.map(({ value }) => value as Stored))
+      const rows = page.items.filter(({ value }) => this.#lacksVectors(value as Stored))
+      // A model can reject one text, or their number. Any other error comes again below.
+      const [together] = await Promise.allSettled([this.embed(rows.map(({ value }) => value as Stored))])
       for (const { key, value, revision } of rows) {
+        if (together.status === 'rejected') await this.#embedAlone(value as Stored)
         const patching = this.hf.items.patch(key, { [this.#field]: value?.[this.#field] }, { if_match: revision })
         const unlessChanged = (error: unknown) =>
           error instanceof PreconditionFailed ? undefined : Promise.reject(error as Error)

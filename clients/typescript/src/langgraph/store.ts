@@ -4,10 +4,13 @@ import { BaseStore, type Operation, type OperationResults, type PutOperation } f
 import * as is from '../arguments.js'
 import type { Client } from '../client.js'
 import { InvalidArgument } from '../errors.js'
+import { Limiter } from './limiter.js'
 import { CURRENT, writeAll, type Write } from './requests.js'
 import { StoreIndex, checkIndex, checkPaths, type HoldfastIndexConfig, type Stored } from './store-index.js'
 import { keyOf, memoryOf } from './store-layout.js'
 import { listNamespaces, search } from './store-scans.js'
+
+const MOST_SCANS = 16
 
 export interface HoldfastStoreOptions {
   /** Returns the `user_id` for the memories of a namespace. Erasing a user deletes only memories that have it. */
@@ -66,7 +69,7 @@ export class HoldfastStore extends BaseStore {
       // LangGraph batches the calls of parallel nodes, which must not share an object.
       if (row !== undefined) results[i] = memoryOf(copyOf(row))
     }
-    for (const [i, scan] of scans) results[i] = await scan()
+    await runScans(scans, results)
     await this.#index?.embed([...writes.values()].flatMap(({ value }) => (value as Stored | undefined) ?? []))
     await writeAll(this.#hf, undefined, [...writes.values()], [])
     return results as OperationResults<Operations>
@@ -87,6 +90,21 @@ export class HoldfastStore extends BaseStore {
     this.#hasWarned = true
     console.warn('holdfast-client: without "index", HoldfastStore has no semantic search: it ignores "query"')
   }
+}
+
+/** After a failure, no further scan begins. */
+async function runScans(scans: Map<number, () => Promise<unknown>>, results: unknown[]): Promise<void> {
+  const limiter = new Limiter(MOST_SCANS)
+  let hasFailed = false
+  const run = async (i: number, scan: () => Promise<unknown>): Promise<void> => {
+    try {
+      if (!hasFailed) results[i] = await scan()
+    } catch (error) {
+      hasFailed = true
+      throw error
+    }
+  }
+  await Promise.all([...scans].map(([i, scan]) => limiter.run('', () => run(i, scan))))
 }
 
 const copyOf = <Value>(value: Value): Value => JSON.parse(JSON.stringify(value)) as Value

@@ -117,3 +117,49 @@ test('reindex embeds what lacks vectors, and leaves what changes meanwhile', asy
   assert.deepEqual((await store.get(NS, 'k2')).value, { text: 'b', none: null })
   assert.ok((await hf.items.list().toArray()).every(({ user_id }) => user_id === 'ann'))
 })
+
+test('reindex embeds what had none of the earlier fields', async () => {
+  const hf = await emptyClient(cluster)
+  const [wrong, right] = ['text', 'content'].map((path) => new HoldfastStore(hf, { index: indexOf({ fields: [path] }).index }))
+  await wrong.put(NS, 'found', { content: 'a' })
+  await wrong.put(NS, 'hidden', { content: 'a' }, false)
+  await wrong.put(NS, 'other', { number: 1 })
+  assert.deepEqual([await right.reindex(NS), await right.reindex(NS)], [1, 0])
+  assert.deepEqual(keys(await right.search(NS, { query: 'a' })), ['found'])
+})
+
+test('reindex embeds one at a time after an error, and names the rejected memory', async (t) => {
+  const warn = t.mock.method(console, 'warn', () => {})
+  const [hf, { calls, index }] = [await emptyClient(cluster), indexOf({ fields: ['text'] })]
+  const refusal = Object.freeze(new Error('too large'))
+  index.embeddings.embedDocuments = async (texts) => {
+    calls.push(texts.join(''))
+    if (texts.length > 1 || texts[0] === 'b') throw refusal
+    return texts.map(lettersOf)
+  }
+  await new HoldfastStore(hf).batch([...'abcd'].map((key) => ({ namespace: NS, key, value: { text: key } })))
+  const store = new HoldfastStore(hf, { index })
+  await assert.rejects(store.reindex(NS), (error) => error === refusal)
+  assert.deepEqual(calls, ['abcd', 'a', 'b'])
+  assert.match(warn.mock.calls[0].arguments[0], /the memory "b" in \["notes"\]/)
+  await store.put(NS, 'b', { text: 'b' }, false)
+  assert.equal(await store.reindex(NS), 2)
+  assert.deepEqual(keys(await store.search(NS, { query: 'a' })).sort(), ['a', 'c', 'd'])
+})
+
+test('a batch runs 16 searches at a time, before its writes, and begins none after a failure', async (t) => {
+  const [hf, { index }] = [await emptyClient(cluster), indexOf({ fields: ['text'] })]
+  const store = new HoldfastStore(hf, { index })
+  const searches = Array(17).fill({ namespacePrefix: NS, query: 'a' })
+  let release
+  const released = new Promise((resolve) => (release = resolve))
+  const { mock } = t.mock.method(index.embeddings, 'embedQuery', (text) => released.then(() => lettersOf(text)))
+  const batch = store.batch([{ namespace: NS, key: 'k', value: { text: 'a' } }, ...searches])
+  assert.deepEqual([await store.get(NS, 'k'), mock.callCount()], [null, 16])
+  release()
+  assert.deepEqual(await batch, [null, ...Array(17).fill([])])
+
+  mock.mockImplementation(() => Promise.reject(new Error('outage')))
+  await assert.rejects(store.batch([{ namespace: NS, key: 'k', value: null }, ...searches]), /outage/)
+  assert.deepEqual([(await store.get(NS, 'k')).key, mock.callCount()], ['k', 17 + 16])
+})

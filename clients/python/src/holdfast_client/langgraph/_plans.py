@@ -5,11 +5,12 @@ both kinds of clients.
 """
 
 from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterator, Sequence
+from contextlib import AbstractAsyncContextManager, nullcontext
 from dataclasses import dataclass
 from typing import Any, Generic, NamedTuple, TypeAlias, TypeVar
 from urllib.parse import quote
 
-from .. import AsyncHoldfast, Holdfast, HoldfastError
+from .. import AsyncHoldfast, Holdfast
 from .._async.call import call as acall
 from .._cluster import Scope
 from .._operation import Operation, encode, transaction_of, with_query
@@ -89,6 +90,10 @@ class Call:
     arun: Callable[[AsyncHoldfast], Awaitable[object]]
 
 
+class Embed(Call):
+    """A call of the application's embedding model."""
+
+
 @dataclass(frozen=True)
 class Found(Generic[T]):
     """An element of a listing."""
@@ -99,6 +104,8 @@ class Found(Generic[T]):
 Request: TypeAlias = Read | Get | Scan | Commit | Delete | Call
 Plan: TypeAlias = Generator[Request, Any, T]
 Listing: TypeAlias = Generator[Request | Found[T], Any, None]
+Slot: TypeAlias = Callable[[Request], AbstractAsyncContextManager[object]]
+"""What a request holds while it runs."""
 
 
 def _send(hf: Holdfast, request: Request) -> object:
@@ -147,7 +154,7 @@ async def _asend(hf: AsyncHoldfast, request: Request) -> object:
 
 def _advance(listing: Listing[T], outcome: object) -> Request | Found[T] | None:
     try:
-        if isinstance(outcome, HoldfastError):
+        if isinstance(outcome, Exception):
             return listing.throw(outcome)
         return listing.send(outcome)
     except StopIteration:
@@ -163,11 +170,13 @@ def iterate(hf: Holdfast, listing: Listing[T]) -> Iterator[T]:
             continue
         try:
             outcome = _send(hf, step)
-        except HoldfastError as error:
+        except Exception as error:
             outcome = error
 
 
-async def aiterate(hf: AsyncHoldfast, listing: Listing[T]) -> AsyncIterator[T]:
+async def aiterate(
+    hf: AsyncHoldfast, listing: Listing[T], slot: Slot = nullcontext
+) -> AsyncIterator[T]:
     outcome: object = None
     while (step := _advance(listing, outcome)) is not None:
         if isinstance(step, Found):
@@ -175,8 +184,9 @@ async def aiterate(hf: AsyncHoldfast, listing: Listing[T]) -> AsyncIterator[T]:
             yield step.value
             continue
         try:
-            outcome = await _asend(hf, step)
-        except HoldfastError as error:
+            async with slot(step):
+                outcome = await _asend(hf, step)
+        except Exception as error:
             outcome = error
 
 
@@ -189,6 +199,6 @@ def run(hf: Holdfast, plan: Plan[T]) -> T:
     return result
 
 
-async def arun(hf: AsyncHoldfast, plan: Plan[T]) -> T:
-    [result] = [found async for found in aiterate(hf, _result_of(plan))]
+async def arun(hf: AsyncHoldfast, plan: Plan[T], slot: Slot = nullcontext) -> T:
+    [result] = [found async for found in aiterate(hf, _result_of(plan), slot)]
     return result

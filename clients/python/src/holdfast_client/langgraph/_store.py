@@ -1,5 +1,6 @@
 """LangGraph's long-term memory."""
 
+import asyncio
 import copy
 import warnings
 from collections.abc import Callable, Iterable
@@ -19,10 +20,10 @@ from langgraph.store.base import (
 from .. import AsyncHoldfast, Holdfast, InvalidArgument
 from .. import _checks as check
 from ._limiter import Limiter
-from ._plans import Get, Plan, Write, arun, run
+from ._plans import Embed, Get, Plan, Request, Write, arun, run
 from ._requests import write_all
 from ._store_index import HoldfastIndexConfig, Stored, StoreIndex, check_paths
-from ._store_layout import ROOT, key_of, memory_of
+from ._store_layout import key_of, memory_of
 from ._store_scans import list_namespaces, search
 
 
@@ -60,8 +61,11 @@ class HoldfastStore(BaseStore):
         return run(self._hf, self._plan(list(ops)))
 
     async def abatch(self, ops: Iterable[Op]) -> list[Result]:
-        async with self._limiter.aslot(ROOT):
-            return await arun(self._async_hf, self._plan(list(ops)))
+        return await arun(self._async_hf, self._plan(list(ops)), self._slot)
+
+    def _slot(self, request: Request) -> asyncio.Semaphore:
+        """A slow model delays only the calls that use it."""
+        return self._limiter.aslot("model" if isinstance(request, Embed) else "cluster")
 
     def reindex(self, namespace: tuple[str, ...]) -> int:
         """Embeds the memories in and below the namespace that have no vectors of this model.
@@ -71,7 +75,7 @@ class HoldfastStore(BaseStore):
         return run(self._hf, self._reindex(namespace))
 
     async def areindex(self, namespace: tuple[str, ...]) -> int:
-        return await arun(self._async_hf, self._reindex(namespace))
+        return await arun(self._async_hf, self._reindex(namespace), self._slot)
 
     def _reindex(self, namespace: tuple[str, ...]) -> Plan[int]:
         if self._index is None:

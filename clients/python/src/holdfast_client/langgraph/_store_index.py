@@ -13,7 +13,7 @@ from .. import _checks as check
 from .._operation import encode
 from .._vectors import MOST_DIMENSIONS
 from ._filter import compile_filter
-from ._plans import Call, Plan, Scan
+from ._plans import Call, Embed, Plan, Scan
 from ._requests import MOST_ROWS
 from ._store_layout import Namespace, memory_of, prefix_of
 
@@ -58,6 +58,10 @@ class StoreIndex:
         texts = (text for path in paths for text in get_text_at_path(value, path))
         return [text for text in dict.fromkeys(texts) if text.strip()]
 
+    def _lacks_vectors(self, memory: Stored) -> bool:
+        vectors = memory.get(self._field)
+        return vectors is None or (not vectors and bool(self._texts_of(memory)))
+
     def _checked(self, vector: Any) -> Any:
         if len(vector) != self._dims:
             problem = f"is {self._dims}, but an embedding has {len(vector)} dimensions"
@@ -69,7 +73,7 @@ class StoreIndex:
         texts, model = [self._texts_of(memory) for memory in memories], self._embeddings
         encoded: dict[str, str] = {}
         if distinct := [*dict.fromkeys(text for each in texts for text in each)]:
-            vectors = yield Call(
+            vectors = yield Embed(
                 lambda _: model.embed_documents([*distinct]),
                 lambda _: model.aembed_documents([*distinct]),
             )
@@ -88,7 +92,9 @@ class StoreIndex:
         check.integer(0, MOST_ROWS)(op.offset + op.limit, "offset + limit")
         if op.limit == 0:
             return []
-        vector = yield Call(lambda _: model.embed_query(query), lambda _: model.aembed_query(query))
+        vector = yield Embed(
+            lambda _: model.embed_query(query), lambda _: model.aembed_query(query)
+        )
         asked: dict[str, Any] = {
             "prefix": prefix,
             "field": self._field,
@@ -118,15 +124,27 @@ class StoreIndex:
             return True
         return False
 
+    def _embed_alone(self, memory: Stored) -> Plan[None]:
+        try:
+            yield from self.embed([memory])
+        except Exception as error:
+            name = f"{memory['key']!r} in {tuple(memory['namespace'])!r}"
+            error.add_note(f"reindex() could not embed the memory {name}")
+            raise
+
     def reindex(self, namespace: Namespace) -> Plan[int]:
         count, cursor = 0, None
         while True:
             page = yield Scan(prefix_of(namespace), True, REINDEXED_ROWS, cursor)
             for row in page.items:
                 memory_of(Item, row)
-            rows = [row for row in page.items if row.value.get(self._field) is None]
-            yield from self.embed([row.value for row in rows])
+            rows = [row for row in page.items if self._lacks_vectors(row.value)]
+            # A model can reject one text, or their number. Any other error comes again below.
+            with suppress(Exception):
+                yield from self.embed([row.value for row in rows])
             for row in rows:
+                if self._lacks_vectors(row.value):
+                    yield from self._embed_alone(row.value)
                 count += yield from self._patch(row)
             if (cursor := page.next_cursor) is None:
                 return count
