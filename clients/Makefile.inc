@@ -62,6 +62,7 @@ clients_tests = \
 	clients/python/tests/full/test_pydantic_ai.py \
 	clients/python/tests/full/test_pydantic_ai_conformance.py \
 	clients/python/tests/full/test_pydantic_ai_once.py \
+	clients/python/tests/full/test_pydantic_ai_outputs.py \
 	clients/python/tests/full/test_recipes.py \
 	clients/python/tests/full/test_search.py \
 	clients/python/tests/full/test_step_property.py \

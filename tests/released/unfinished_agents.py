@@ -1,6 +1,8 @@
 """As unfinished.py, with Pydantic AI.
 
 usage: python unfinished_agents.py begin|finish PREFIX FORMAT
+
+PREFIX begins with "upgrade" if a release begins the tasks, and the current client finishes them.
 """
 
 import asyncio
@@ -8,9 +10,10 @@ import sys
 import threading
 import time
 from dataclasses import dataclass
-from datetime import date
+from datetime import date, datetime
+from zoneinfo import ZoneInfo
 
-from pydantic import BaseModel
+from pydantic import BaseModel, field_validator
 from pydantic_ai import (
     Agent,
     DeferredToolRequests,
@@ -120,7 +123,53 @@ async def bill(task):
     return [repr(result.output), result.usage.requests]
 
 
+class Update(BaseModel):
+    name: str | None = None
+    at: datetime | None = None
+
+    @field_validator("at")
+    @classmethod
+    def in_berlin(cls, at):
+        return at.astimezone(ZoneInfo("Europe/Berlin"))
+
+
+async def edit(task):
+    """The output has an unset field and a time zone, and its validator changes deps."""
+
+    async def respond(_, info):
+        print(task.id, "model", flush=True)
+        arguments = {"at": "2030-01-02T11:00:00Z"}
+        return ModelResponse([ToolCallPart(info.output_tools[0].name, arguments, "c")])
+
+    agent = Agent(
+        FunctionModel(respond),
+        name="editor",
+        output_type=Update,
+        capabilities=[HoldfastDurability()],
+    )
+
+    @agent.output_validator
+    def validate(ctx: RunContext, update):
+        ctx.deps.append("validated")
+        return update
+
+    with durable(task):
+        update = (await agent.run("go", deps=(deps := []))).output
+    await task.wait_for("approval", timeout_ms=3_600_000)
+    return [update.model_dump(mode="json", exclude_unset=True), deps]
+
+
+def result_of_edit():
+    """Release 0.6.0 neither writes nor reads a record's members `notes` and `again`."""
+    patch = {"at": "2030-01-02T12:00:00+01:00"}
+    if int(data_format) != 6:
+        return [patch, ["validated"]]
+    return [patch if agent_id.startswith("upgrade") else patch | {"name": None}, []]
+
+
 async def handler(task):
+    if task.payload == "edit":
+        return await edit(task)
     if task.payload == "bill":
         return await bill(task)
     agent = agent_for(task)
@@ -143,11 +192,14 @@ if phase == "begin":
     stuck.wait()
     while hf.tasks.get(f"{agent_id}-pay").suspended_on != "approval":
         time.sleep(0.02)
-    if has_outputs:
-        hf.tasks.create(agent_id, id=f"{agent_id}-bill", payload="bill")
-        while hf.tasks.get(f"{agent_id}-bill").suspended_on != "approval":
+    for kind in ["edit", "bill"] if has_outputs else ["edit"]:
+        hf.tasks.create(agent_id, id=f"{agent_id}-{kind}", payload=kind)
+        while hf.tasks.get(f"{agent_id}-{kind}").suspended_on != "approval":
             time.sleep(0.02)
 else:
+    hf.tasks.signal(f"{agent_id}-edit", "approval", True)
+    task = hf.tasks.wait(f"{agent_id}-edit")
+    assert (task.error, task.result) == (None, result_of_edit()), task
     if has_outputs:
         hf.tasks.signal(f"{agent_id}-bill", "approval", True)
         task = hf.tasks.wait(f"{agent_id}-bill")

@@ -7,8 +7,9 @@ import signal
 from pydantic_ai import Agent, ModelResponse, TextPart, ToolCallPart
 from pydantic_ai.models.function import DeltaToolCall, FunctionModel
 
-from holdfast_client import Holdfast, new_id
+from holdfast_client import Holdfast, Release, new_id
 from holdfast_client.pydantic_ai import HoldfastDurability, current_step, durable
+from steps_lib import ended, run, working
 
 
 def call(tool, id=None, **arguments):
@@ -43,6 +44,36 @@ def scripted(script, name="mock"):
 def agent_of(script, *capabilities, durability=None, **options):
     capabilities = [*capabilities, durability or HoldfastDurability()]
     return Agent(scripted(script), name="a", capabilities=capabilities, **options)
+
+
+def replayed(hf, agent, **options):
+    """Runs the agent, and replays it twice. Returns its three outputs."""
+    outputs = []
+
+    async def handle(task):
+        with durable(task):
+            outputs.append((await agent.run("go", **options)).output)
+        if len(outputs) < 3:
+            raise Release
+
+    task = run(hf, handle)
+    assert task.status == "succeeded", task.error
+    return outputs
+
+
+def run_on(hf, records, handle):
+    """Runs a second task, which begins with these records."""
+
+    async def handler(task):
+        if task.steps:
+            return await handle(task)
+        for name, value in records.items():
+            await task.step(name, lambda _, value=value: value)
+        raise Release
+
+    hf.tasks.create("a", id="second")
+    with working(hf, handler):
+        return ended(hf, "second")
 
 
 def main():

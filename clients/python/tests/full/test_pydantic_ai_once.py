@@ -12,15 +12,14 @@ import pydantic_ai as ai
 import pytest
 from pydantic import BaseModel
 from pydantic_ai.capabilities import AbstractCapability, Toolset
-from pydantic_ai.durable_exec import _toolset
+from pydantic_ai.durable_exec import BaseDurabilityCapability, _toolset
 from pydantic_ai.models.fallback import FallbackModel
 from pydantic_ai.toolsets import DynamicToolset
 
-from holdfast_client import Release
 from holdfast_client.pydantic_ai import HoldfastDurability, current_step, durable
 from holdfast_client.pydantic_ai._durability import REFUSALS
 from holdfast_client.pydantic_ai._journal import fingerprint_of
-from pydantic_ai_lib import agent_of, call, results_in, scripted
+from pydantic_ai_lib import agent_of, call, replayed, results_in, run_on, scripted
 from steps_lib import ended, run, statuses, suspended, throw, with_vectors, working
 
 PACKAGE = Path(__file__).parents[2]
@@ -28,21 +27,6 @@ PACKAGE = Path(__file__).parents[2]
 
 def pays_once(turn, messages):
     return call("pay", "c") if turn == 1 else " ".join(results_in(messages)) or "nothing"
-
-
-def replayed(hf, agent, **options):
-    """Runs the agent, and replays it twice. Returns its three outputs."""
-    outputs = []
-
-    async def handle(task):
-        with durable(task):
-            outputs.append((await agent.run("go", **options)).output)
-        if len(outputs) < 3:
-            raise Release
-
-    task = run(hf, handle)
-    assert task.status == "succeeded", task.error
-    return outputs
 
 
 def counted(counts):
@@ -110,6 +94,15 @@ def test_a_tool_that_runs_without_a_step_is_reported_once(hf, caplog):
     replayed(hf, agent_of(pays_once, toolsets=[toolset]))
     [warning] = caplog.messages
     assert "'pay' of agent 'a' has run without a step" in warning
+
+
+def test_without_the_private_method_of_the_engine_a_late_tool_is_reported(hf, monkeypatch, caplog):
+    counts = Counter()
+    agent = agent_of(pays_once, toolsets=[OwnToolset(counted(counts))])
+    monkeypatch.delattr(BaseDurabilityCapability, "_build_function_toolset")
+    assert (replayed(hf, agent), counts["pay"]) == (["paid"] * 3, 3)
+    [warning] = caplog.messages
+    assert "has run without a step" in warning
 
 
 class Invoice(BaseModel):
@@ -189,6 +182,7 @@ def test_a_refusal_discards_the_effects_of_its_tool(hf, error, is_kept, caplog):
 
     replayed(hf, agent_of(pays_once, tools=[pay], output_type=[str, ai.DeferredToolRequests]))
     assert (bool(hf.items.get("booked")), len(caplog.messages)) == (is_kept, 0 if is_kept else 1)
+    assert ("in a step of the handler" in caplog.text) == isinstance(error, ai.ApprovalRequired)
 
 
 @pytest.mark.parametrize("is_beside", [False, True])
@@ -250,21 +244,6 @@ def records_of_release_5(hf):
         for each in records
         if re.match("a/(model|tool)/", each.name)
     }
-
-
-def run_on(hf, records, handle):
-    """Runs a second task, which begins with these records."""
-
-    async def handler(task):
-        if task.steps:
-            return await handle(task)
-        for name, value in records.items():
-            await task.step(name, lambda _, value=value: value)
-        raise Release
-
-    hf.tasks.create("a", id="second")
-    with working(hf, handler):
-        return ended(hf, "second")
 
 
 @with_vectors("questions")

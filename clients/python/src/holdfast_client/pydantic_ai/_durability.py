@@ -20,9 +20,10 @@ from .._background.step import Step, enclosing_step
 from .._background.steps import steps_of
 from .._client import AsyncTask
 from .._errors import InvalidArgument, logger
-from . import _outputs, _usage
+from . import _usage
 from ._errors import as_failure, restored
 from ._journal import QUESTION, Journal, fingerprint_of
+from ._outputs import Output
 
 Policy = Mapping[str, Any]
 
@@ -154,11 +155,13 @@ async def _execute(
     if not isinstance(value, dict):
         return value
     if tool and value.get("kind") in REFUSALS and step.effects._discard_all():
+        remedy = ": write a request for approval in a step of the handler, before the wait"
         logger.warning(
-            "the tool %r has raised an exception (%s), so the effects of step %r are discarded",
+            "the tool %r has raised an exception (%s), so the effects of step %r are discarded%s",
             tool.tool_name,
             value["kind"],
             step.name,
+            remedy if value["kind"] == "approval_required" else "",
         )
     return value | notes | usage
 
@@ -212,6 +215,7 @@ class HoldfastDurability(engine.BaseDurabilityCapability[Any]):
         )
         self.writes_draft = options.get("event_stream_handler") is write_draft
         self._reported_tools: set[str] = set()
+        self._reported_problems: set[tuple[str, str]] = set()
 
     @property
     def in_durable_context(self) -> bool:
@@ -237,7 +241,8 @@ class HoldfastDurability(engine.BaseDurabilityCapability[Any]):
 
     def get_wrapper_toolset(self, toolset: ai.AbstractToolset[Any]) -> ai.AbstractToolset[Any]:
         toolset = super().get_wrapper_toolset(toolset) or toolset
-        if not self.in_durable_context:
+        # That method is private, so a later Pydantic AI may lack it. wrap_tool_execute then warns.
+        if not (self.in_durable_context and hasattr(self, "_build_function_toolset")):
             return toolset
         return toolset.visit_and_replace(lambda leaf: _InSteps(leaf, self))  # Not the engine's own.
 
@@ -281,7 +286,14 @@ class HoldfastDurability(engine.BaseDurabilityCapability[Any]):
             return await handler(output)
         scope = _scope.get()
         journal = scope.journal(self.name)
-        return await _outputs.process_once(scope.task, journal, ctx, lambda: handler(output))
+        return await Output(
+            scope.task, journal, ctx, output_context, output, handler, self._warn_once
+        ).process_once()
+
+    def _warn_once(self, problem: str) -> None:
+        if (self.name, problem) not in self._reported_problems:
+            self._reported_problems.add((self.name, problem))
+            logger.warning("agent %r: %s", self.name, problem)
 
     async def after_model_request(
         self, ctx: ai.RunContext[Any], *, request_context: Any, response: ai.ModelResponse

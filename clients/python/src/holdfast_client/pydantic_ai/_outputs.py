@@ -5,12 +5,15 @@ They run outside a step, because they may use steps and durable agents themselve
 
 import json
 import sys
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
 from typing import Any
 
 from pydantic import TypeAdapter, ValidationError
 from pydantic_ai import ModelRetry, RunContext
 from pydantic_ai.exceptions import ToolRetryError
+from pydantic_ai.output import OutputContext
 
 from .. import _checks as check
 from .._background.steps import watching
@@ -18,11 +21,22 @@ from .._client import AsyncTask
 from .._errors import logger
 from .._operation import encode
 from . import _usage
+from ._deps import Snapshot
 from ._journal import Journal
+from ._notes import losses_of, notes_of, restore
 
 # The limits of a request, minus what the transaction around a record needs.
 MOST_BYTES = (4 << 20) - 4096
 DEEPEST = 58
+
+VALIDATOR_CHANGED_DEPS = (
+    "deps changed while its output validators ran, so each replay runs them again: "
+    "put a step around any outside effect in them"
+)
+FUNCTION_CHANGED_DEPS = (
+    "deps changed while its output function and validators ran, and a replay does not repeat "
+    "that change: return the data as part of the output"
+)
 
 Record = dict[str, Any]
 
@@ -61,65 +75,133 @@ def _unpack(record: Record) -> Any:
     return record["value"]
 
 
-def _record_of(value: Any) -> Record:
-    """Raises an exception unless a replay would get an equal value."""
-    record = _pack(value)
-    check.json(record, "value")
-    if check.is_deeper(record, DEEPEST) or len(text := encode(record)) > MOST_BYTES:
-        raise ValueError("it exceeds the limits of a step")
-    if _unpack(json.loads(text)) != value:
-        raise ValueError("it decodes to another value")
-    return record
+def _fits(record: Record) -> bool:
+    return not check.is_deeper(record, DEEPEST) and len(encode(record)) <= MOST_BYTES
 
 
-def _warn(task: AsyncTask, name: str, problem: str, error: Exception) -> None:
-    logger.warning(
-        "the output %r of task %r %s, so its functions run again (%r): return a Pydantic model, "
-        "a dataclass of a module, or plain data",
-        name,
-        task.id,
-        problem,
-        error,
-    )
+def _may_call_function(context: OutputContext) -> bool:
+    """`has_function` omits the action of a choice."""
+    is_choice = getattr(context.output_type, "__module__", "") == "pydantic_ai.output"
+    # StructuredDict() makes its classes in the same module.
+    return context.has_function or (is_choice and not hasattr(context.output_type, "keys"))
 
 
-async def _execute(
-    task: AsyncTask, name: str, ctx: RunContext[Any], process: Callable[[], Awaitable[Any]]
-) -> Any:
-    value, refusal, record = None, None, None
-    with watching() as watch, _usage.measuring_output(ctx) as usage:
+@dataclass
+class Output:
+    """One output of the model, on its way through the output function and the validators."""
+
+    task: AsyncTask
+    journal: Journal
+    ctx: RunContext[Any]
+    context: OutputContext
+    parsed: Any
+    process: Callable[[Any], Awaitable[Any]]
+    warn_once: Callable[[str], None]
+    """Logs a message once for each agent."""
+
+    def __post_init__(self) -> None:
+        self._name = self.journal.name_of("output", self.ctx.tool_call_id or "")
+        self._has_function = _may_call_function(self.context)
+
+    async def process_once(self) -> Any:
+        if not self.journal.has(self._name):
+            return await (self.process(self.parsed) if self.journal.is_old else self._execute())
+        value = None
+        if (record := self.journal.peek(self._name)) is not None and "retry" not in record:
+            try:
+                value = _unpack(record)
+            except Exception as error:  # Its class was renamed or changed.
+                self._warn_of_repetition("cannot be decoded", error)
+                record = None
+            else:
+                value = self._restored(value, record)
+        if record is None:
+            return await self._execute()  # Its step is replayed.
+        if runs_again := record.get("again") and not self._has_function:
+            await self._validate_again("retry" in record, value)
+        await self.task.step(self._name, lambda _: record)
+        if not runs_again:
+            _usage.replay(self.ctx, record.get(_usage.USAGE))
+        if "retry" in record:
+            raise ModelRetry(record["retry"])
+        return value
+
+    async def _verdict(self) -> tuple[Any, Exception | None]:
         try:
-            value = await process()
-        except (ModelRetry, ToolRetryError, ValidationError) as error:
-            refusal = error
-    # Null means "run again": code with steps is durable by itself, and its effects must come again.
-    if not watch.has_used_task:
-        try:
-            record = ({"retry": str(refusal)} if refusal else _record_of(value)) | usage
-        except Exception as error:  # Any class can have code that refuses, also in `==`.
-            _warn(task, name, "cannot be stored", error)
-    await task.step(name, lambda _: record)
-    if refusal:
-        raise refusal
-    return value
+            return await self.process(self.parsed), None
+        except (ModelRetry, ToolRetryError, ValidationError) as refusal:
+            return None, refusal
 
+    async def _execute(self) -> Any:
+        record, deps = None, Snapshot(self.ctx.deps)
+        with watching() as watch, _usage.measuring_output(self.ctx) as usage:
+            value, refusal = await self._verdict()
+        # Null means "run again": code with steps is durable, and its effects must come again.
+        if not watch.has_used_task:
+            try:
+                record = ({"retry": str(refusal)} if refusal else self._record_of(value)) | usage
+            except Exception as error:  # Any class can have code that refuses, also in `==`.
+                self._warn_of_repetition("cannot be stored", error)
+        if record is not None and deps.has_changed():
+            self.warn_once(FUNCTION_CHANGED_DEPS if self._has_function else VALIDATOR_CHANGED_DEPS)
+            if not self._has_function:
+                record["again"] = True
+        await self.task.step(self._name, lambda _: record)
+        if refusal:
+            raise refusal
+        return value
 
-async def process_once(
-    task: AsyncTask, journal: Journal, ctx: RunContext[Any], process: Callable[[], Awaitable[Any]]
-) -> Any:
-    name = journal.name_of("output", ctx.tool_call_id or "")
-    if not journal.has(name):
-        return await (process() if journal.is_old else _execute(task, name, ctx, process))
-    if (record := journal.peek(name)) is not None and "retry" not in record:
+    async def _validate_again(self, was_refused: bool, stored: Any) -> None:
+        """Only for the changes to `deps`: somebody may have approved the stored output."""
+        with _usage.measuring_output(self.ctx):  # So that no parallel output is charged for it.
+            value, refusal = await self._verdict()
+        if (refusal is not None) != was_refused or value != stored:
+            self._warn(
+                "is replayed as stored, but its validators now give another result, so deps may "
+                "not match it: read changing data in a step"
+            )
+
+    def _record_of(self, value: Any) -> Record:
+        """Raises an exception unless a replay would get an equal value."""
+        record = _pack(value)
+        check.json(record, "value")
+        if not _fits(record):
+            raise ValueError("it exceeds the limits of a step")
+        if (copy := _unpack(json.loads(encode(record)))) != value:
+            raise ValueError("it decodes to another value")
+        with self._reporting_losses() as losses:
+            if (notes := notes_of(value)) and not _fits(record | {"notes": notes}):
+                losses.append("its unset fields and time zones, which exceed the limits of a step")
+            else:
+                record["notes"] = notes
+                losses.extend(losses_of(value, restore(copy, notes, [])))
+        return record
+
+    def _restored(self, value: Any, record: Record) -> Any:
+        with self._reporting_losses() as losses:
+            notes = record.get("notes")
+            # Release 0.6.0 stored no notes. Most validators return what the model has sent.
+            if notes is None and not self._has_function and self.parsed == value:
+                notes = notes_of(self.parsed)
+            if notes:
+                value = restore(value, notes, losses)
+        return value
+
+    @contextmanager
+    def _reporting_losses(self) -> Iterator[list[str]]:
+        """No problem with the notes may make a function run again, because it may have paid."""
+        losses: list[str] = []
         try:
-            value = _unpack(record)
-        except Exception as error:  # Its class was renamed or changed.
-            _warn(task, name, "cannot be decoded", error)
-            record = None
-    if record is None:
-        return await _execute(task, name, ctx, process)  # Its step is replayed.
-    await task.step(name, lambda _: record)
-    _usage.replay(ctx, record.get(_usage.USAGE))
-    if "retry" in record:
-        raise ModelRetry(record["retry"])
-    return value
+            yield losses
+        except Exception as error:
+            losses.append(f"any unset fields and time zones ({error!r})")
+        if losses:
+            more = f", and {len(losses) - 1} more" if len(losses) > 1 else ""
+            self._warn(f"loses in a replay {losses[0]}{more}: return what you need as plain data")
+
+    def _warn_of_repetition(self, problem: str, error: Exception) -> None:
+        remedy = "return a Pydantic model, a dataclass of a module, or plain data"
+        self._warn(f"{problem}, so its functions run again ({error!r}): {remedy}")
+
+    def _warn(self, problem: str) -> None:
+        logger.warning("the output %r of task %r %s", self._name, self.task.id, problem)

@@ -1,0 +1,78 @@
+"""Detects changes to the plain data in a run's `deps`, which may be shared and hold secrets."""
+
+from collections import deque
+from collections.abc import Collection
+from dataclasses import is_dataclass
+from datetime import date, time, timedelta
+from functools import cached_property
+from itertools import chain, islice
+from numbers import Number
+from typing import Any
+from uuid import UUID
+
+from pydantic import BaseModel
+from pydantic_ai.agent import AbstractAgent
+from pydantic_ai.models import Model
+
+from .._errors import logger
+
+MOST_VALUES = 10_000
+
+_PLAIN = str, bytes, Number, date, time, timedelta, UUID
+
+
+def _attributes(value: Any) -> dict[str, Any]:
+    state: Any = object.__getstate__(value)  # A pair if the class has slots.
+    return {
+        name: member
+        for part in (state if isinstance(state, tuple) else [state])
+        for name, member in (part or {}).items()
+        if not isinstance(getattr(type(value), name, None), cached_property)
+    }
+
+
+def _members(value: Any, is_root: bool) -> Collection[Any] | None:
+    """None for other objects, such as pools and locks, which other tasks change all the time."""
+    if isinstance(value, dict | list | tuple | deque | set | frozenset):
+        return value
+    if isinstance(value, (*_PLAIN, type, AbstractAgent, Model)):  # Agents are dataclasses too.
+        return None
+    is_data = is_root or is_dataclass(value) or isinstance(value, BaseModel)
+    return _attributes(value) if is_data else None
+
+
+def _flatten(deps: Any) -> list[Any]:
+    """Breadth first, with each container's length in its place. A key counts as a value."""
+    values = [deps]
+    for i, value in enumerate(values):
+        if (members := _members(value, i == 0)) is not None:
+            values[i] = len(members)
+            flat = chain.from_iterable(members.items()) if isinstance(members, dict) else members
+            values.extend(islice(flat, MOST_VALUES + 1 - len(values)))
+    return values
+
+
+def _is_same(old: Any, new: Any) -> bool:
+    return old is new or (isinstance(old, _PLAIN) and type(old) is type(new) and old == new)
+
+
+class Snapshot:
+    """An exception counts as no change: another thread can resize a dict while it is read."""
+
+    def __init__(self, deps: Any) -> None:
+        self._deps = deps
+        self._values: list[Any] | None = None
+        try:
+            self._values = _flatten(deps)
+        except Exception:
+            logger.debug("deps cannot be read", exc_info=True)
+
+    def has_changed(self) -> bool:
+        if (old := self._values) is None:
+            return False
+        try:
+            new = _flatten(self._deps)
+            return len(old) != len(new) or not all(map(_is_same, old, new))
+        except Exception:
+            logger.debug("deps cannot be compared", exc_info=True)
+            return False
