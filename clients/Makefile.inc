@@ -119,6 +119,7 @@ clients_tests = \
 	tests/released/test_clients \
 	tests/released/test_clients_full \
 	tests/released/test_helpers \
+	tests/released/test_programs \
 	tests/released/test_unfinished_tasks
 
 # Without what npm and the compiler have put there.

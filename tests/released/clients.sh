@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# What test_clients and test_clients_full share: they check out the released client libraries from the Git history, and
-# run their test files against the current nodes. Sourced, not run.
+# What test_clients, test_clients_full and test_programs share: they check out the released client libraries from the Git
+# history, and run their test files against the current nodes. Sourced, not run.
 # shellcheck disable=SC2154 # tests/lib/shell/common sets the variables.
 
 # shellcheck source=/dev/null
@@ -9,6 +9,7 @@
 first_with_clients=3
 commits=() # The tested releases. Each is checked out in $work/COMMIT.
 failed_files=()
+omitted=$(<"$top/tests/released/omitted")
 
 # correct_tests DIR: remove races and outdated limits from a release's tests. Its libraries are not changed.
 correct_tests() {
@@ -35,13 +36,21 @@ correct_tests() {
         sed -i 's/asyncio.to_thread(function)/asyncio.shield(asyncio.get_running_loop().run_in_executor(None, function))/' "$file"
 }
 
+# prepare_libraries DIR
+prepare_libraries() {
+    (cd "$1/clients/typescript" && node scripts/build.js --noCheck --noResolve) # As in tools/build-client.
+}
+
+# is_expected_failure COMMIT/FILE
+is_expected_failure() { false; }
+
 # check_out COMMIT DIR: it uses the packages that are installed for the current version.
 check_out() {
     local packages
     mkdir "$2"
     git -C "$top" archive "$1" | tar -x -C "$2"
     for packages in build-python node_modules clients/typescript/{,test/ai-versions/}node_modules; do
-        [ ! -d "$(dirname "$2/$packages")" ] || ln -s "$top/$packages" "$2/$packages"
+        [[ ! -d $top/$packages || ! -d $(dirname "$2/$packages") ]] || ln -s "$top/$packages" "$2/$packages"
     done
     # The example's tests require this directory. It is not a link, because they install the released library in it.
     mkdir -p "$2/examples/chat/node_modules"
@@ -51,7 +60,7 @@ check_out() {
     git -C "$2" update-ref HEAD "$1" # A test installs the library from a Git URL.
     [ ! -e "$2/tests/released/build" ] || printf '#!/bin/bash\nexec %q "$@"\n' "$top/tests/released/build" >"$2/tests/released/build"
     correct_tests "$2"
-    (cd "$2/clients/typescript" && node scripts/build.js --noCheck --noResolve) # As in tools/build-client.
+    prepare_libraries "$2"
 }
 
 # begin_clients_test NAME FORMAT: begin_test, and check out the releases. FORMAT selects one, unless it is empty.
@@ -74,7 +83,7 @@ begin_clients_test() {
 
 # reason_to_omit FILE: prints why that released test is not run, or fails if it is run.
 reason_to_omit() {
-    awk -v file="$1" '$1 == file { sub(/^[^ ]+ +/, ""); print; found = 1 } END { exit !found }' "$top/tests/released/omitted"
+    awk -v file="$1" '$1 == file { sub(/^[^ ]+ +/, ""); print; found = 1 } END { exit !found }' <<<"$omitted"
 }
 
 # run_file COMMIT FILE: with the runner of its release. The output goes to FILE.log.
@@ -94,6 +103,8 @@ collect() {
         ! is_running "$name" || continue
         if end "$name" KILL; then # The signal is for any node that it has left behind.
             pass "${name/\//: }"
+        elif is_expected_failure "$name"; then
+            pass "${name/\//: }, with the exceptions above"
         else
             failed_files+=("$name")
             printf '[  ERROR   ] --- %s failed:\n%s\n' "${name/\//: }" "$(tail -n 40 "$work/$name.log")" >&2
@@ -108,14 +119,14 @@ wait_for_fewer() {
     done
 }
 
-# run_files TIER PATTERN: run the files of the tier "default" or "full" that match, each once, and fail if any failed.
+# run_files TIERS PATTERN: run the files of the tiers "default" or "full" that match, each once, and fail if any failed.
 run_files() {
     local commit file tier reason n_files=0
     for commit in "${commits[@]}"; do
         while read -r file; do
             tier=default
             [[ $file != */full/* ]] || tier=full
-            [[ $tier == "$1" && $file =~ $2 ]] || continue
+            [[ $1 == *"$tier"* && $file =~ $2 ]] || continue
             if reason=$(reason_to_omit "$file"); then
                 echo "omitted: $commit: $file $reason"
                 continue
