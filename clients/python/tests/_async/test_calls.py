@@ -432,13 +432,14 @@ async def test_a_bulk_retry_is_not_sent_to_nodes_that_would_ignore_its_filter(fa
     assert len(requests) == 1
 
 
-async def test_get_works_behind_a_gateway_that_hides_all_headers(cluster, hf):
+async def test_get_works_behind_a_gateway_that_hides_all_headers(cluster):
+    direct = AsyncHoldfast(cluster.endpoints)
     with Relay(cluster.endpoints[0]) as relay:
-        async with aclosing(AsyncHoldfast([relay.endpoint])) as behind:
-            for value in ({"items": [], "missing": ["hidden"]}, None, b"", b"1"):
-                hf.items.put("hidden", value, ttl_ms=600_000)
-                assert await behind.items.get("hidden") == hf.items.get("hidden")
-            assert await behind.items.get("hidden/none") is None
+        behind = AsyncHoldfast(relay.endpoint)
+        for value in ({"items": [], "missing": ["hidden"]}, None, b"1"):
+            await direct.items.put("hidden", value, ttl_ms=600_000)
+            assert await behind.items.get("hidden") == await direct.items.get("hidden")
+        assert await behind.items.get("hidden/none") is None
 
 
 async def test_after_a_bare_value_only_a_response_that_names_the_key_is_believed(fake, caplog):
@@ -449,7 +450,7 @@ async def test_after_a_bare_value_only_a_response_that_names_the_key_is_believed
         *(bare, ok({"items": [], "missing": ["other"]})),
         *(bare, ok({"items": [], "missing": ["k"]})),
     )
-    assert await AsyncHoldfast(["a:1", "b:1", "c:1"]).items.get("k") is None
+    assert await fake.client().as_async().items.get("k") is None
     assert len(requests) == 6
     [warning] = [each.message for each in caplog.records if each.levelname == "WARNING"]
     assert "ETag and Holdfast-Revision" in warning

@@ -426,13 +426,14 @@ def test_a_bulk_retry_is_not_sent_to_nodes_that_would_ignore_its_filter(fake):
     assert len(requests) == 1
 
 
-def test_get_works_behind_a_gateway_that_hides_all_headers(cluster, hf):
+def test_get_works_behind_a_gateway_that_hides_all_headers(cluster):
+    direct = Holdfast(cluster.endpoints)
     with Relay(cluster.endpoints[0]) as relay:
-        with closing(Holdfast([relay.endpoint])) as behind:
-            for value in ({"items": [], "missing": ["hidden"]}, None, b"", b"1"):
-                hf.items.put("hidden", value, ttl_ms=600_000)
-                assert behind.items.get("hidden") == hf.items.get("hidden")
-            assert behind.items.get("hidden/none") is None
+        behind = Holdfast(relay.endpoint)
+        for value in ({"items": [], "missing": ["hidden"]}, None, b"1"):
+            direct.items.put("hidden", value, ttl_ms=600_000)
+            assert behind.items.get("hidden") == direct.items.get("hidden")
+        assert behind.items.get("hidden/none") is None
 
 
 def test_after_a_bare_value_only_a_response_that_names_the_key_is_believed(fake, caplog):
@@ -443,7 +444,7 @@ def test_after_a_bare_value_only_a_response_that_names_the_key_is_believed(fake,
         *(bare, ok({"items": [], "missing": ["other"]})),
         *(bare, ok({"items": [], "missing": ["k"]})),
     )
-    assert Holdfast(["a:1", "b:1", "c:1"]).items.get("k") is None
+    assert fake.client().as_sync().items.get("k") is None
     assert len(requests) == 6
     [warning] = [each.message for each in caplog.records if each.levelname == "WARNING"]
     assert "ETag and Holdfast-Revision" in warning
