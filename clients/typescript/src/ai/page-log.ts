@@ -50,8 +50,15 @@ export class PageLog {
     return { from_seq: seq, seen_seq: seq, following: this.following }
   }
 
-  /** The messages of this state, with the outputs and approvals that the page has added to `shown`, but not sent yet. */
-  show({ entries }: ChatState, shown: UIMessage[]): UIMessage[] {
+  /** Whether `show()` has kept a message that is not in the log. */
+  get hasUnsent(): boolean {
+    return this.#unconfirmed.size > 0
+  }
+
+  /** The messages of this state, with the messages, outputs and approvals of `shown` that have not reached the log. */
+  show({ entries }: ChatState, shown: UIMessage[], willStream: boolean): UIMessage[] {
+    this.forget(entries.map(({ message }) => message))
+    const unsent = shown.filter(({ id }) => this.#unconfirmed.has(id) && !this.#refused.has(id))
     const byId = new Map(shown.map((message) => [message.id, message]))
     const messages = entries.map(({ message }) => {
       const old = byId.get(message.id)
@@ -63,8 +70,16 @@ export class PageLog {
     this.following = undefined
     this.#isLoaded = true
     this.#unconfirmed.clear()
+    for (const { id } of unsent) this.#unconfirmed.add(id)
     this.#refused.clear()
-    return messages
+    // A chat's stream can continue only its last message.
+    const continued = willStream && messages.at(-1)?.role === 'assistant' ? messages.splice(-1) : []
+    return [...messages, ...unsent, ...continued]
+  }
+
+  /** From now on, these messages are shown only if the log has them. */
+  forget(messages: UIMessage[]): void {
+    for (const { id } of messages) this.#unconfirmed.delete(id)
   }
 
   /** What the route needs of the chat's messages: the last one, and what the log lacks of the others. */
@@ -73,12 +88,16 @@ export class PageLog {
     if (last === undefined) return { messages: [], position: this.position }
     const stored = new Map(this.entries.map((entry) => [entry.message.id, entry]))
     const firstUnsent = all.findLastIndex(({ id, role }) => stored.has(id) || role !== 'user') + 1
-    const earlier = all.slice(0, -1).flatMap((message, i) => {
-      if (this.#refused.has(message.id)) return []
-      if (message.role !== 'assistant') return i >= firstUnsent && !whyUnstorable(message) ? [message] : []
-      const results = resultsIn(message, stored.get(message.id)?.message)
-      return results.parts.length > 0 ? [results] : []
-    })
+    const others = all.slice(0, -1)
+    const results = others
+      .filter(({ role }) => role === 'assistant')
+      .map((message) => resultsIn(message, stored.get(message.id)?.message))
+      .filter(({ parts }) => parts.length > 0)
+    const unsent = others
+      .filter(({ id }, i) => i >= firstUnsent || this.#unconfirmed.has(id))
+      .filter((message) => !whyUnstorable(message))
+    // The route takes new messages only from the end of the request.
+    const earlier = [...results, ...unsent].filter(({ id }) => !this.#refused.has(id))
     this.#refused.delete(last.id)
     if (isNew) this.#unconfirmed.add(last.id)
     if (!this.#isLoaded && !this.#unconfirmed.has(last.id)) {

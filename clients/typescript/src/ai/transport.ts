@@ -66,6 +66,8 @@ export class HoldfastChatTransport<Message extends UIMessage = UIMessage> implem
   #request: Request | undefined
   /** Settles when the last message has reached the log, or was refused. */
   #sending: Promise<unknown> = Promise.resolve()
+  /** Why the last send has failed, until a resume has reported that. */
+  #unreported: { cause: unknown } | undefined
   /** The turn whose stream has to begin again. */
   #obsolete: Turn | undefined
 
@@ -96,6 +98,7 @@ export class HoldfastChatTransport<Message extends UIMessage = UIMessage> implem
       this.#inOrder(() =>
         route.send({ trigger, body, messages }, position, seen).catch((error: unknown) => {
           if (isRefusal(error)) log.noteRefusal(messages, error.status)
+          this.#unreported = { cause: error }
           throw error
         }),
       ),
@@ -106,6 +109,7 @@ export class HoldfastChatTransport<Message extends UIMessage = UIMessage> implem
       const current = await this.#catchUp(request)
       throw last && isRedundant(last, current) ? aborted() : error
     })
+    if (last?.role === 'user') log.forget(sending.messages) // The route has stored or rejected each new one.
     if (state.entries.length > 0) this.#show(state)
     const turn = { task_id: state.task_id as string, after_seq: state.last_seq, base }
     if (!isSubmit || messageId === undefined || messageId === last?.id) return this.#stream(request, turn, isSubmit)
@@ -114,18 +118,21 @@ export class HoldfastChatTransport<Message extends UIMessage = UIMessage> implem
     throw aborted()
   }
 
-  /** Also loads the chat's messages. Throws the error of the last answer, if that has failed. */
+  /** Also loads the chat's messages. Throws if a message was not sent, or the last answer has failed. */
   async reconnectToStream(resuming: Resuming): Promise<ReadableStream<UIMessageChunk> | null> {
     const obsolete = this.#obsolete
     const [request, response] = this.#begin(resuming, (route) => this.#sending.then(() => this.#load(route)))
     const state = await response
     const { entries, last_seq: after_seq, task_id, failure } = state
-    this.#show(state)
+    this.#show(state, task_id !== null || obsolete !== undefined)
     // The answer may be complete by now, but the chat has not yet seen its tool calls.
     if (obsolete && (task_id ?? obsolete.task_id) === obsolete.task_id) return this.#stream(request, obsolete, false)
     if (task_id !== null)
       return this.#stream(request, { task_id, after_seq, base: baseOf(entries.at(-1)?.message) }, false)
     request.stopListening()
+    const unreported = this.#unreported
+    this.#unreported = undefined // An application that resumes after each error would otherwise never pause.
+    if (unreported && this.#log.hasUnsent) throw new Error('the last message was not sent', unreported)
     if (failure !== undefined) throw new Error(failure)
     return null
   }
@@ -134,7 +141,11 @@ export class HoldfastChatTransport<Message extends UIMessage = UIMessage> implem
   async clear(): Promise<void> {
     const { position } = this.#log
     const request = this.#nextRequest(this.#attached?.id)
-    const clearing = this.#inOrder(() => request.route.repeat('DELETE', { chat_action: 'clear', ...position }))
+    const shown = [...this.#chat.messages]
+    const clearing = this.#inOrder(async () => {
+      await request.route.repeat('DELETE', { chat_action: 'clear', ...position })
+      this.#log.forget(shown)
+    })
     await clearing.finally(async () => {
       if (this.#request === request) await this.#chat.resumeStream()
     })
@@ -253,8 +264,8 @@ export class HoldfastChatTransport<Message extends UIMessage = UIMessage> implem
     await this.#chat.resumeStream({ headers: request.route.headers })
   }
 
-  #show(state: ChatState): void {
-    this.#chat.messages = this.#log.show(state, this.#chat.messages) as Message[]
+  #show(state: ChatState, willStream = state.task_id !== null): void {
+    this.#chat.messages = this.#log.show(state, this.#chat.messages, willStream) as Message[]
   }
 
   #inBackground(work: Promise<unknown>): void {

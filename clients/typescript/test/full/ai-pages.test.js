@@ -172,6 +172,78 @@ test('a message that the application refused is dropped, and one that did not ar
   await page.endsWith(hf, ['Lost', 'A', 'A!'])
 })
 
+/** Sends a message that does not reach the route, or whose response is lost. */
+async function failToSend(app, page, text, { arrives = false } = {}) {
+  app.fetch = async (url, init) => {
+    if (arrives) await app.route(new Request(url, init))
+    throw new TypeError('offline')
+  }
+  await page.sendMessage({ text })
+  delete app.fetch
+  assert.equal(page.error.message, 'offline')
+}
+
+for (const [name, proceed, texts] of [
+  ['the next message sends it', (page) => page.sendMessage({ text: 'B' }), ['A', 'A!', 'Lost', 'B', 'B!']],
+  ['regenerate() sends it', (page) => page.regenerate(), ['A', 'A!', 'Lost', 'Lost!']],
+  ['clear() removes it', (page) => page.transport.clear(), []],
+]) {
+  test(`resuming keeps an unsent message and reports it once, and ${name}`, async (t) => {
+    const app = new App(t, hf)
+    const page = await app.open(['A'])
+    await failToSend(app, page, 'Lost')
+    for (const error of ['the last message was not sent', undefined]) {
+      page.clearError()
+      await page.resumeStream()
+      assert.deepEqual([page.error?.message, page.messages.map(textOf)], [error, ['A', 'A!', 'Lost']])
+    }
+    assert.equal((await page.log(hf)).length, 2)
+    await proceed(page)
+    await page.endsWith(hf, texts)
+  })
+}
+
+test('resuming does not report a message that has arrived despite an error', async (t) => {
+  const app = new App(t, hf)
+  const page = await app.open()
+  await failToSend(app, page, 'A', { arrives: true })
+  await app.task(1)
+  page.clearError()
+  await page.resumeStream()
+  await page.endsWith(hf, ['A', 'A!'])
+})
+
+test('a refused clear() keeps an unsent message', async (t) => {
+  const app = new App(t, hf)
+  const page = await app.open()
+  await failToSend(app, page, 'Lost')
+  await app.open(['A'])
+  await assert.rejects(page.transport.clear(), { status: 409 })
+  assert.deepEqual(page.messages.map(textOf), ['A', 'A!', 'Lost'])
+})
+
+for (const moment of ['during', 'after']) {
+  test(`an unsent message goes out with the next, ${moment} an answer that continues after an approval`, async (t) => {
+    const app = new App(t, hf)
+    const rest = gate()
+    app.say = (question) => (question === 'pay' ? text('Pa', () => rest, 'id') : text('B!'))
+    const [other, page] = [await app.open(['pay']), await app.open()]
+    await failToSend(app, page, 'Lost')
+    await decide(other, true)
+    await other.shows('Pa')
+    void page.resumeStream()
+    await page.shows('Pa')
+    assert.deepEqual(page.messages.map(textOf), ['pay', 'Lost', 'Pa'])
+    if (moment === 'after') {
+      rest.open()
+      await until(() => `${page.messages.map(textOf)}` === 'pay,Paid,Lost')
+    }
+    await page.sendMessage({ text: 'B' })
+    await assertTexts(page, ['pay', moment === 'after' ? 'Paid' : 'Pa', 'Lost', 'B', 'B!'])
+    assert.equal(app.executions, 1)
+  })
+}
+
 test('a photo travels once, and the route does not read it again', async (t) => {
   const app = new App(t, hf)
   let read_bytes = 0
