@@ -30,7 +30,7 @@ import type { ErrorFields, Stored, Task } from './types.js'
 // How long a stopped handler may take before it is reported. Nodes wait 30 s for a cancelled one.
 const STUCK_MS = { lost: 5000, ended: 5000, cancelled: 30_000 }
 
-const RUN = Symbol('run')
+const RUN = Symbol.for('holdfast-client.run')
 
 /** The members of a task that only the library uses. */
 interface Internals {
@@ -100,11 +100,18 @@ export async function sendEnd(
   await call({ cluster }, operation, { deadline_ms: Infinity, signal: silenced, background: true, ignoreBody: true })
 }
 
+/** If the end of the task is refused, the attempt fails with what `convert` makes of that error. */
+export function convertRefusal(task: object, convert: (error: unknown) => unknown): void {
+  const run = (task as Partial<Internals>)[RUN]?.() // An application's test may have made the task up.
+  if (run) run.convertRefusal = convert
+}
+
 const statusOf = (error: unknown): number => (error instanceof HoldfastError ? (error.status ?? 0) : 0)
 
 export class Run {
   state: 'waiting' | 'running' | 'ending' = 'waiting'
   stop_reason: StopReason | undefined
+  convertRefusal: ((error: unknown) => unknown) | undefined
   readonly #context: RunContext
   readonly #effects: Step[] = []
   #collector: Transaction | undefined
@@ -377,7 +384,7 @@ export class Run {
   async #endAfterRefusal(error: unknown): Promise<void> {
     if (this.#context.silenced.aborted) return
     this.#context.cluster.report(error)
-    await this.#fail(error)
+    await this.#fail(this.convertRefusal?.(error) ?? error)
   }
 
   #describe(error: unknown): ErrorFields | undefined {

@@ -67,6 +67,8 @@ export function fold(events: SessionEvent[], up_to_seq = Infinity): Log {
 
 export const asJson = <Value extends object>(value: Value): Value => JSON.parse(JSON.stringify(value)) as Value
 
+export const stateEvent = ({ state }: Contents): NewEvent => ({ type: 'state', data: state ?? {} })
+
 /** The events that turn one form of a thread into another. */
 export function changes(from: Contents, to: Contents): NewEvent[] {
   const old = new Map(from.messages.map((message) => [message.id, message]))
@@ -75,7 +77,7 @@ export function changes(from: Contents, to: Contents): NewEvent[] {
   return [
     ...(old.size > 0 ? [{ type: 'messages_removed', data: [...old.keys()] }] : []),
     ...changed.map((data) => ({ type: 'message', data })),
-    ...(isSame(from.state, to.state) ? [] : [{ type: 'state', data: to.state ?? {} }]),
+    ...(isSame(from.state, to.state) ? [] : [stateEvent(to)]),
   ]
 }
 

@@ -3,14 +3,15 @@ import type { Message } from '@ag-ui/core'
 
 import * as is from '../arguments.js'
 import { Merger, type MergeRule } from '../chat/merger.js'
-import { isSame, sizeOf, whyUnstorable } from '../chat/values.js'
-import type { Handler, RunningTask } from '../run.js'
+import { finalIfFull } from '../chat/unstorable.js'
+import { isSame, sizeOf } from '../chat/values.js'
+import { convertRefusal, type Handler, type RunningTask } from '../run.js'
 import { Fail } from '../task-errors.js'
 import { onAbort, within } from '../time.js'
-import type { Append, NewEvent } from '../types.js'
 import type { DraftHead, RunResult } from './follow.js'
-import { append, asJson, changes, fold, readEvents, storedState, withCallsClosed } from './log.js'
+import { asJson, fold, readEvents, storedState, withCallsClosed } from './log.js'
 import type { Contents, RunEnd, RunPayload } from './log.js'
+import { Saver } from './saver.js'
 import type { Event } from './snapshots.js'
 
 const RESULT_BYTES = 64 * 1024
@@ -33,31 +34,6 @@ const DELTAS: MergeRule<Event> = {
 function wasNotSent(error: unknown): boolean {
   const codes = [error, (Object(error) as Error).cause].map((each) => (Object(each) as { code?: unknown }).code)
   return codes.some((code) => code === 'ECONNREFUSED' || code === 'ENOTFOUND' || code === 'EAI_AGAIN')
-}
-
-function storable(events: NewEvent[]): NewEvent[] {
-  const reason = whyUnstorable(events)
-  if (reason) throw new Fail(`could not store the answer: it ${reason}`, { retry: false })
-  return events
-}
-
-/** Stores the thread in the order of the calls. After a failure, it stores nothing more. */
-class Saver {
-  saving: Promise<void> = Promise.resolve()
-
-  constructor(
-    readonly task: RunningTask,
-    public saved: Contents & { last_seq: number },
-  ) {}
-
-  save(contents: Contents): Promise<void> {
-    return (this.saving = this.saving.then(async () => {
-      const events = storable(changes(this.saved, contents))
-      if (events.length === 0) return
-      const { results } = await this.task.client.transaction((tx) => append(tx, this.task.session_id as string, events))
-      this.saved = { ...contents, last_seq: (results.at(-1)?.body as Append).last_seq }
-    }))
-  }
 }
 
 /** One run of the agent. It is also the agent's subscriber. */
@@ -133,6 +109,7 @@ export function runWith(
   is.callback(create, 'create')
   return async (task) => {
     const { signal } = task
+    convertRefusal(task, finalIfFull)
     const log = fold(await readEvents(task.client, task.session_id as string))
     if (log.run?.task_id !== task.id || log.run.end)
       return { skipped: 'the thread has changed since this task was created' }
@@ -168,7 +145,7 @@ export function runWith(
     if (end === undefined) throw new Error("the agent's stream ended without RUN_FINISHED")
     if ('type' in end && end.type === 'RUN_ERROR') throw new Fail(String(end['message']), { retry: false })
     const finished = { type: 'run_finished', data: asJson({ outcome: end.outcome, result: end.result as unknown }) }
-    append(task.effects, task.session_id as string, storable([...changes(saver.saved, last), finished]))
+    saver.finish(last, finished)
     return attempt.result()
   }
 }

@@ -2,8 +2,9 @@
 import type { UIMessage, UIMessageChunk } from 'ai'
 
 import * as is from '../arguments.js'
+import { finalIfFull } from '../chat/unstorable.js'
 import { InvalidArgument } from '../errors.js'
-import type { Handler, RunningTask } from '../run.js'
+import { convertRefusal, type Handler, type RunningTask } from '../run.js'
 import { stepsOf } from '../steps.js'
 import { Fail, Release, RunEnded } from '../task-errors.js'
 import { onAbort, within } from '../time.js'
@@ -138,6 +139,7 @@ export function answerWith<Message extends UIMessage = UIMessage>(generate: Gene
   is.callback(generate, 'generate')
   return async (task) => {
     watchModelErrors()
+    convertRefusal(task, finalIfFull)
     const log = await Log.read(task.client, task.session_id as string)
     const entries = log.entries()
     if (isOvertaken(task, entries.at(-1)) || (await hasOlderSteps(task, entries.at(-1))))

@@ -5,6 +5,7 @@
 import type { UIMessage, UIMessageChunk } from 'ai'
 
 import { Merger } from '../chat/merger.js'
+import { FULL, isFull, unstorable } from '../chat/unstorable.js'
 import { isSame, sizeOf, whyUnstorable } from '../chat/values.js'
 import { messageOf } from '../errors.js'
 import type { RunningTask } from '../run.js'
@@ -25,9 +26,6 @@ export const isToolResult = (chunk: UIMessageChunk): chunk is ResultChunk =>
 
 const answerIn = (entry: Entry | undefined): UIMessage | undefined =>
   entry?.message.role === 'assistant' ? structuredClone(entry.message) : undefined
-
-const unstorable = (reason: string, cause?: unknown): Fail =>
-  new Fail(`could not store the answer: ${reason}`, { retry: false, cause })
 
 /** The chunk as the SDK's own response would deliver it: NaN becomes null, a Date a string, and so on. */
 function asSent(chunk: UIMessageChunk): UIMessageChunk {
@@ -145,8 +143,7 @@ export class AnswerWriter {
   async #checkSession(message: UIMessage): Promise<void> {
     const session = await this.#task.client.sessions.get(this.#log.session_id)
     if (session === undefined || session.status === 'closed') throw unstorable('the chat was closed or deleted')
-    if (session.event_bytes + sizeOf(message) - sizeOf(this.#saved) > MAX_LOG_BYTES)
-      throw unstorable('the chat is full')
+    if (session.event_bytes + sizeOf(message) - sizeOf(this.#saved) > MAX_LOG_BYTES) throw unstorable(FULL)
   }
 
   #saveInBackground(): void {
@@ -155,7 +152,7 @@ export class AnswerWriter {
       try {
         if (this.#saveError === undefined) await this.#save()
       } catch (error) {
-        this.#saveError = error instanceof Fail ? error : unstorable(messageOf(error), error)
+        this.#saveError = error instanceof Fail ? error : unstorable(isFull(error) ? FULL : messageOf(error), error)
       }
     })
   }

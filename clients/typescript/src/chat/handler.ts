@@ -9,6 +9,7 @@ import type { OwnedChat } from './owned-chat.js'
 import { Refusal, integerIn, readJson, titleIn } from './requests.js'
 import { searchChats, type ReadMessages } from './search.js'
 import { summaryOf } from './titles.js'
+import { FULL, isFull } from './unstorable.js'
 
 const MAX_BODY_BYTES = 16 * 1024 * 1024
 
@@ -85,6 +86,7 @@ export function refusalFor(error: unknown, hf: Client): Refusal {
   if (error instanceof Refusal) return error
   if (error instanceof InvalidArgument) return new Refusal(400, error.message)
   if (!(error instanceof HoldfastError)) throw error
+  if (isFull(error)) return new Refusal(409, FULL)
   const { status = 0, detail, title } = error
   if ([400, 409, 410, 412, 413].includes(status)) return new Refusal(status, detail ?? title ?? '')
   hf.report(error)

@@ -372,3 +372,69 @@ test('the result of a call that was closed as interrupted gets the thread and an
   assert.deepEqual([ends, app.inputs.length], [[undefined, 'RESULT_TOO_LATE'], 2])
   await app.assertTexts(page, ['A', 'a()', 'a', 'b()', INTERRUPTED, 'Done'])
 })
+
+const setState = (n) => ({ type: 'STATE_DELTA', delta: [{ op: 'add', path: '/n', value: n }] })
+const tool = (id, content = id) => [...call(id), result(id, content)]
+const edit = (n) => [...tool(`edit${n}`), setState(n)]
+const statesIn = async (app) => (await app.log()).filter(({ type }) => type === 'state').map(({ data }) => data.n)
+const hasState = (app, n) => () => until(async () => (await statesIn(app)).includes(n))
+
+test('the log keeps the last state of each attempt, and a tab that joins meanwhile gets it', async (t) => {
+  const app = await App.start(t, cluster)
+  const [first, second, rest] = [app.page(), app.page({ route: 1 }), gate()]
+  const runs = [
+    [edit(1), edit(2), hasState(app, 2), BREAK],
+    [edit(3), tool('read'), edit(4), () => rest, edit(5), say('Done'), setState(6)],
+    [edit(7), edit(8), say('Again')],
+  ]
+  app.script = (_, run) => runs[run - 1]
+  const asking = first.ask('A')
+  await first.shows('edit4')
+  await hasState(app, 4)()
+  const messages = (await app.log()).filter(({ type }) => type === 'message')
+  const following = second.send()
+  await until(() => second.state.n === 4)
+  rest.open()
+  await Promise.all([asking, following])
+  const calls = ['edit1', 'edit2', 'edit3', 'read', 'edit4', 'edit5'].flatMap((id) => [`${id}()`, id])
+  await app.assertTexts([first, second], ['A', ...calls, 'Done'])
+  await first.ask('B')
+  assert.deepEqual(await statesIn(app), [2, 6, 8])
+  assert.deepEqual([app.inputs[1].state, app.inputs[2].state], [{ n: 2 }, { n: 6 }])
+  assert.deepEqual((await app.log()).filter(({ type }) => type === 'message').slice(0, messages.length), messages)
+})
+
+test("the application's own events survive, and cost at most one more copy of the state", async (t) => {
+  const app = await App.start(t, cluster)
+  const note = () => app.hf.sessions.append('chat', [{ type: 'note', data: {} }])
+  const reads = ['a', 'b', 'c'].map((id) => [note, ...tool(id), () => app.hasStored(id)])
+  app.script = () => [edit(1), hasState(app, 1), ...reads]
+  await app.page().ask('A')
+  assert.deepEqual(await statesIn(app), [1, 1])
+  assert.equal((await app.log()).filter(({ type }) => type === 'note').length, 3)
+})
+
+test('a state stays where it is if it does not fit into one request with a tool result', async (t) => {
+  const app = await App.start(t, cluster)
+  const half = 'x'.repeat(2 * 1024 * 1024)
+  app.script = () => [tool('edit'), { type: 'STATE_SNAPSHOT', snapshot: { n: 1, half } }, tool('read', half)]
+  assert.equal((await app.page().ask('A')).type, 'RUN_FINISHED')
+  assert.deepEqual(await statesIn(app), [1])
+})
+
+/** Appends events until the thread has the 50 000 that it can hold. */
+async function fill({ hf }) {
+  for (let room = 50_000 - (await hf.sessions.get('chat')).event_count; room > 0; room -= 256) {
+    await hf.sessions.append('chat', Array(Math.min(room, 256)).fill({ type: 'filler', data: 0 }))
+  }
+}
+
+for (const [name, events] of Object.entries({ 'a tool result': tool('read'), 'the end of a run': say('Hi') })) {
+  test(`a full thread refuses ${name} without another attempt, and then the next message`, async (t) => {
+    const app = await App.start(t, cluster)
+    app.script = () => [() => fill(app), events]
+    const { message } = await app.page().ask('A')
+    assert.deepEqual([message, app.inputs.length], ['could not store the answer: the chat is full', 1])
+    await assert.rejects(app.page().ask('B'), /409.*the chat is full/s)
+  })
+}

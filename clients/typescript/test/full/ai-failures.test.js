@@ -12,7 +12,8 @@ import { calls, httpError, overloaded, text, toolOf } from '../lib/ai-model.js'
 import { Cluster, until } from '../lib/cluster.js'
 import { gate } from '../lib/integrations.js'
 
-const hf = (await Cluster.start({ size: 1 })).client({ onError() {} })
+const cluster = await Cluster.start({ size: 1 })
+const hf = cluster.client({ onError() {} })
 const MIB = 1024 * 1024
 
 /** Asks for this tool in a new tab, and approves it if necessary. Returns the tab and the finished task. */
@@ -296,6 +297,19 @@ test('an answer that exceeds the 64 MiB of its chat fails at once', async (t) =>
   }
   const [page, task] = await use(app, 'look')
   assert.deepEqual([page.error.message, task.attempt], ['could not store the answer: the chat is full', 1])
+})
+
+test('a full chat fails an answer without tools at once, and refuses the next message', async (t) => {
+  // The refusal is imitated, because reading a full chat takes seconds. ag-ui.test.js gets it from a node.
+  const refusing = async (url, init) =>
+    app.prompts.length > 0 && String(init.body).includes('"events"')
+      ? new Response('{"type":"/problems/session-full"}', { status: 409 })
+      : fetch(url, init)
+  const app = new App(t, cluster.client({ fetch: refusing, onError() {} }))
+  const [page, task] = await use(app, 'A')
+  assert.deepEqual([page.error.message, task.attempt], ['could not store the answer: the chat is full', 1])
+  await page.sendMessage({ text: 'B' })
+  assert.deepEqual([page.error.status, page.error.message], [409, 'the chat is full'])
 })
 
 // ai-versions.test.js runs this file with version 7.

@@ -1,0 +1,60 @@
+// How one attempt stores its messages and its state. Of its states, the log keeps only the last.
+import { finalIfFull, unstorable } from '../chat/unstorable.js'
+import { whyUnstorable } from '../chat/values.js'
+import type { RunningTask } from '../run.js'
+import type { Transaction } from '../transaction.js'
+import type { Append, NewEvent } from '../types.js'
+import { append, changes, stateEvent, type Contents } from './log.js'
+
+const endsWithState = (events: NewEvent[]): boolean => events.at(-1)?.type === 'state'
+
+/** Stores the thread in the order of the calls. After a failure, it stores nothing more. */
+export class Saver {
+  saving: Promise<void> = Promise.resolve()
+  /** This attempt's last event is a state. Earlier states must stay, because followers apply the draft to them. */
+  #mayReplace = false
+  /** The application appends events of its own, so each try to move the state could leave a copy. */
+  #isShared = false
+
+  constructor(
+    readonly task: RunningTask,
+    public saved: Contents & { last_seq: number },
+  ) {}
+
+  save(contents: Contents): Promise<void> {
+    return (this.saving = this.saving.then(async () => {
+      const changed = changes(this.saved, contents)
+      if (changed.length === 0) return
+      const events = this.#withState(changed)
+      const { results } = await this.task.client
+        .transaction((tx) => this.#write(tx, events))
+        .catch((error: unknown) => Promise.reject(finalIfFull(error)))
+      this.saved = { ...contents, last_seq: (results.at(-1)?.body as Append).last_seq }
+      this.#mayReplace = endsWithState(events)
+      this.#isShared ||= results.some(({ skipped }) => skipped)
+    }))
+  }
+
+  /** Stores the rest with the end of the task. */
+  finish(contents: Contents, end: NewEvent): void {
+    this.#write(this.task.effects, changes(this.saved, contents), end)
+  }
+
+  /** Only the last event can be replaced, so an unchanged state moves behind the new messages, if it fits. */
+  #withState(changed: NewEvent[]): NewEvent[] {
+    if (!this.#mayReplace || this.#isShared || endsWithState(changed)) return changed
+    const events = [...changed, stateEvent(this.saved)]
+    return whyUnstorable(events) ? changed : events
+  }
+
+  #write(tx: Transaction, events: NewEvent[], ...ending: NewEvent[]): void {
+    const id = this.task.session_id as string
+    const { last_seq } = this.saved
+    const all = [...events, ...ending]
+    const reason = whyUnstorable(all)
+    if (reason) throw unstorable(`it ${reason}`)
+    if (this.#mayReplace && endsWithState(events))
+      tx.sessions.rewind(id, last_seq - 1, { expected_seq: last_seq, else: 'skip' })
+    append(tx, id, all)
+  }
+}
