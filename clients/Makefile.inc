@@ -12,6 +12,7 @@ client_tests = \
 	clients/python/tests/test_contract.py \
 	clients/python/tests/test_drafts.py \
 	clients/python/tests/test_histories.py \
+	clients/python/tests/test_silence.py \
 	clients/python/tests/test_step_replay.py \
 	clients/python/tests/test_step_rules.py \
 	clients/python/tests/test_step_vectors.py \
@@ -31,6 +32,7 @@ client_tests = \
 	clients/typescript/test/lock.test.js \
 	clients/typescript/test/proxies.test.js \
 	clients/typescript/test/search.test.js \
+	clients/typescript/test/silence.test.js \
 	clients/typescript/test/step-replay.test.js \
 	clients/typescript/test/step-vectors.test.js \
 	clients/typescript/test/steps.test.js \
@@ -75,6 +77,7 @@ clients_tests = \
 	clients/typescript/test/full/ai-failures.test.js \
 	clients/typescript/test/full/ai-model.test.js \
 	clients/typescript/test/full/ai-pages.test.js \
+	clients/typescript/test/full/ai-silence.test.js \
 	clients/typescript/test/full/ai-versions.test.js \
 	clients/typescript/test/full/ai.test.js \
 	clients/typescript/test/full/busy-worker.test.js \

@@ -79,7 +79,8 @@ export function followSession<Data, Part>(
   path: string,
   options: FollowOptions,
 ): AsyncGenerator<SessionFrame<Data, Part>, void> {
-  is.object({ after_seq: is.integer(), tasks: is.oneOf('unfinished'), ...HEARTBEAT, signal: is.signal })(options, 'options')
+  const shape = { after_seq: is.integer(), tasks: is.oneOf('unfinished'), ...HEARTBEAT, signal: is.signal }
+  is.object(shape)(options, 'options')
   return followEvents(cluster, path, options, frameByFrame(toSessionFrame<Data, Part>))
 }
 

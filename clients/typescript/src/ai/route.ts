@@ -2,12 +2,17 @@
 import type { UIMessageChunk } from 'ai'
 
 import { ChatRequestFailed, Route as CommonRoute, isFinal } from '../chat/route.js'
+import { concat, utf8 } from '../encoding.js'
 import type { SessionFrame } from '../follow.js'
 import { FrameParser } from '../frames.js'
+import { SILENCE_MS } from '../silence.js'
 import { Backoff, onAbort, sleep } from '../time.js'
 import { fromDelta, type ChatDelta } from './delta.js'
 import type { ChatState, Entry, TaskState } from './log.js'
 import type { Position, Sending } from './plan.js'
+
+// fetch() hides an upload's progress, so a message gets the time that a slow link needs.
+const UPLOAD_BYTES_PER_MS = 5
 
 export type Frame = SessionFrame<unknown, UIMessageChunk>
 
@@ -24,8 +29,7 @@ export class Route extends CommonRoute {
 
   /** It is not repeated: a second request would stop the answer to the first. */
   async send(sending: Sending, position: Position, seen: Entry[]): Promise<ChatState> {
-    const response = await this.request('POST', position, { body: JSON.stringify(sending) })
-    const delta = (await response.json()) as ChatDelta
+    const delta = (await this.#post(position, JSON.stringify(sending))) as ChatDelta
     // A route of the first release returns no entries.
     return fromDelta(delta, seen, sending.messages) ?? { ...delta, entries: [] }
   }
@@ -58,13 +62,33 @@ export class Route extends CommonRoute {
     }
   }
 
+  async #post(position: Position, body: string): Promise<unknown> {
+    const connection = new AbortController()
+    try {
+      const request = this.request('POST', position, { body, signal: connection.signal })
+      // The route may wait 30 s for the previous answer to stop.
+      const response = await this.inTime(request, SILENCE_MS + Math.floor(utf8(body).length / UPLOAD_BYTES_PER_MS))
+      if (!response.body?.getReader) return await this.inTime(response.json(), SILENCE_MS) // As in React Native.
+      const pieces: Uint8Array[] = []
+      for await (const piece of this.#read(response.body, () => SILENCE_MS)) pieces.push(piece)
+      return JSON.parse(new TextDecoder().decode(concat(pieces)))
+    } catch (error) {
+      connection.abort(error)
+      throw error
+    }
+  }
+
   /** The pieces of a body. Throws after a silence, and when the signal aborts. */
-  async *#read(body: ReadableStream<Uint8Array>, limit: () => number, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
+  async *#read(
+    body: ReadableStream<Uint8Array>,
+    limit: () => number,
+    signal?: AbortSignal,
+  ): AsyncGenerator<Uint8Array> {
     const reader = body.getReader()
     try {
       for (let result; !(result = await this.inTime(reader.read(), limit(), signal)).done;) yield result.value
     } finally {
-      // An application's fetch() may ignore the signal. Cancelling fails only if the stream has already ended with an error.
+      // An application's fetch() may ignore the signal. Cancelling fails only if the stream has already failed.
       reader.cancel().catch(() => undefined)
     }
   }
