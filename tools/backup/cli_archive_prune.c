@@ -5,6 +5,7 @@
 #include "base/core/memory.h"
 #include "base/os/clock.h"
 #include "base/text/quantity.h"
+#include "base/text/timestamp.h"
 #include "storage/archive/backup/prune.h"
 #include "tools/backup/cli_archive.h"
 #include "tools/backup/cli_backup_commands.h"
@@ -19,6 +20,9 @@ struct pruned {
     json_t *chains;
     struct parent *parents; /* Of the chains that have no verified full backup yet. */
     size_t n_parents;
+    /* Of chains, with --abandoned. */
+    size_t n_expired;
+    size_t n_staying; /* Wholly or in part. */
 };
 
 /* --- What goes --- */
@@ -107,25 +111,21 @@ static struct retention_policy policy_of(const struct pruned *pruned, const char
     return policy;
 }
 
-static enum status prune_chain(struct cli *cli, struct repository *repository, const char *base,
-                               const struct catalog *catalog, void *data)
+static enum status carry_out(struct cli *cli, struct repository *repository, const char *base,
+                             const struct catalog *catalog, const struct retention_plan *plan,
+                             struct pruned *pruned)
 {
-    struct pruned *pruned = data;
-    const struct retention_policy policy = policy_of(pruned, base, catalog);
+    const struct counts counts = count(catalog, plan);
     struct prune_totals totals = {.removed = 0};
-    struct retention_plan plan;
-    struct counts counts;
     const struct prune_options options = {
         .repository = repository,
         .base = base,
         .keys = pruned->archive->keys,
         .catalog = catalog,
-        .plan = &plan,
+        .plan = plan,
     };
     enum status status = STATUS_OK;
 
-    retention_plan(catalog, &policy, pruned->now_ms, &plan);
-    counts = count(catalog, &plan);
     if (pruned->is_done) {
         status = prune(&options, &totals, &cli->error);
     }
@@ -134,13 +134,102 @@ static enum status prune_chain(struct cli *cli, struct repository *repository, c
             pruned->chains,
             json_pack("{s:s, s:b, s:I, s:I, s:I, s:I, s:I, s:I}", "chain", base, "done",
                       (int)pruned->is_done, "fulls", (json_int_t)counts.fulls, "deltas",
-                      (json_int_t)counts.deltas, "leftovers", (json_int_t)plan.n_orphans, "bytes",
-                      (json_int_t)plan.bytes, "held", (json_int_t)totals.held, "damaged",
+                      (json_int_t)counts.deltas, "leftovers", (json_int_t)plan->n_orphans, "bytes",
+                      (json_int_t)plan->bytes, "held", (json_int_t)totals.held, "damaged",
                       (json_int_t)totals.damaged));
     } else if (status == STATUS_OK) {
-        print_chain(cli, base, &counts, &plan, &totals, pruned->is_done);
+        print_chain(cli, base, &counts, plan, &totals, pruned->is_done);
+    }
+    pruned->n_staying += totals.held > 0 || counts.fulls < catalog->n_fulls;
+    return status;
+}
+
+static enum status prune_chain(struct cli *cli, struct repository *repository, const char *base,
+                               const struct catalog *catalog, void *data)
+{
+    struct pruned *pruned = data;
+    const struct retention_policy policy = policy_of(pruned, base, catalog);
+    struct retention_plan plan;
+    enum status status;
+
+    retention_plan(catalog, &policy, pruned->now_ms, &plan);
+    status = carry_out(cli, repository, base, catalog, &plan, pruned);
+    retention_plan_close(&plan);
+    return status;
+}
+
+/* --- Whole chains --- */
+
+/* A word for why the whole chain stays, with a sentence in @detail; NULL: it may be removed. */
+static const char *find_obstacle(const struct pruned *pruned, const char *base,
+                                 const struct catalog *catalog, struct buffer *detail)
+{
+    const enum retention_age age = retention_age_of(catalog, &pruned->policy, pruned->now_ms);
+
+    if (age == RETENTION_YOUNG) {
+        buffer_append_string(detail, "its last point is within --retention plus one day");
+        return "young";
+    }
+    if (age == RETENTION_DAMAGED) {
+        buffer_append_format(detail, "its age is unknown, because %s",
+                             catalog->n_damaged > 0 ? catalog->damage : catalog->end_damage);
+        return "damaged";
+    }
+    for (size_t i = 0; i < pruned->n_parents; i++) {
+        if (strcmp(pruned->parents[i].old_base, base) == 0) {
+            buffer_append_format(
+                detail, "cluster %s was restored from it, and has no verified full backup here",
+                pruned->parents[i].cluster_id);
+            return "needed";
+        }
+    }
+    return NULL;
+}
+
+/* Completes the chain's entry in the output. */
+static void print_end(struct cli *cli, const struct pruned *pruned, uint64_t last_ms,
+                      const char *kept, struct slice detail)
+{
+    char time[TIMESTAMP_BYTES];
+
+    timestamp_format(last_ms, time);
+    if (cli->options->as_json) {
+        (void)json_object_update_new(
+            json_array_get(pruned->chains, json_array_size(pruned->chains) - 1),
+            json_pack("{s:s?, s:s?}", "time", last_ms == 0 ? NULL : time, "kept", kept));
+        return;
+    }
+    buffer_append_format(&cli->out, "  last point: %s\n", last_ms == 0 ? "none" : time);
+    if (kept != NULL) {
+        buffer_append_format(&cli->out, "  kept (%s): %.*s\n", kept, (int)detail.size,
+                             (const char *)detail.data);
+    }
+}
+
+static enum status prune_abandoned(struct cli *cli, struct repository *repository, const char *base,
+                                   const struct catalog *catalog, void *data)
+{
+    static const struct catalog nothing;
+    struct pruned *pruned = data;
+    struct buffer detail = BUFFER_EMPTY;
+    const char *kept = find_obstacle(pruned, base, catalog, &detail);
+    const struct catalog *expired = kept == NULL ? catalog : &nothing;
+    struct retention_plan plan;
+    enum status status;
+
+    pruned->n_expired += kept == NULL;
+    pruned->n_staying += kept != NULL;
+    retention_plan_all(expired, &plan);
+    status = carry_out(cli, repository, base, expired, &plan, pruned);
+    if (count(expired, &plan).fulls < expired->n_fulls) {
+        kept = "pinned";
+        buffer_append_string(&detail, "pinned full backups stay until you unpin them");
+    }
+    if (status == STATUS_OK) {
+        print_end(cli, pruned, retention_last_time_ms(catalog), kept, buffer_slice(&detail));
     }
     retention_plan_close(&plan);
+    buffer_close(&detail);
     return status;
 }
 
@@ -151,6 +240,10 @@ static enum cli_exit take_policy(struct cli *cli, struct retention_policy *polic
     const char *text = cli->options->values[CLI_RETENTION];
     uint64_t ms = RETENTION_DAYS * QUANTITY_DAY;
 
+    if (cli_given(cli->options, CLI_ABANDONED) &&
+        (text == NULL || !cli_given(cli->options, CLI_CLUSTER))) {
+        return cli_fail(cli, CLI_USAGE, "--abandoned requires both --cluster and --retention");
+    }
     if (text != NULL && (quantity_parse_duration(text, QUANTITY_DAY, &ms) != STATUS_OK ||
                          ms % QUANTITY_DAY != 0 || ms == 0 || ms > MAX_DAYS * QUANTITY_DAY)) {
         return cli_fail(cli, CLI_USAGE,
@@ -161,9 +254,32 @@ static enum cli_exit take_policy(struct cli *cli, struct retention_policy *polic
     return CLI_OK;
 }
 
+static enum cli_exit conclude(struct cli *cli, const struct pruned *pruned, bool is_abandoned)
+{
+    const bool is_text = !cli->options->as_json;
+
+    if (!is_text) {
+        cli_print_json(cli, pruned->chains);
+    }
+    if (is_abandoned && pruned->n_expired == 0) {
+        return cli_fail(cli, CLI_CONFLICT, "no backups of this cluster can be removed as abandoned");
+    }
+    if (is_text && is_abandoned && pruned->n_staying == 0) {
+        buffer_append_format(&cli->out,
+                             "%sthis cluster can no longer be restored from this repository\n",
+                             pruned->is_done ? "" : "after the removal, ");
+    }
+    if (is_text && !pruned->is_done) {
+        buffer_append_string(&cli->out,
+                             "nothing was removed; to remove these backups, add --yes\n");
+    }
+    return CLI_OK;
+}
+
 static enum cli_exit prune_all(struct cli *cli, const struct cli_archive *archive,
                                struct pruned *pruned)
 {
+    const bool is_abandoned = cli_given(cli->options, CLI_ABANDONED);
     struct cli_archive all = *archive;
     struct repository *repository;
     enum cli_exit code = cli_archive_open_repository(cli, archive->options.url, &repository);
@@ -175,14 +291,12 @@ static enum cli_exit prune_all(struct cli *cli, const struct cli_archive *archiv
     all.options.cluster_id = NULL;
     code = cli_archive_each_chain(cli, repository, &all, collect_parent, pruned);
     if (code == CLI_OK) {
-        code = cli_archive_each_chain(cli, repository, archive, prune_chain, pruned);
+        code = cli_archive_each_chain(cli, repository, archive,
+                                      is_abandoned ? prune_abandoned : prune_chain, pruned);
     }
     free(pruned->parents);
-    if (code == CLI_OK && cli->options->as_json) {
-        cli_print_json(cli, pruned->chains);
-    } else if (code == CLI_OK && !pruned->is_done) {
-        buffer_append_string(&cli->out,
-                             "nothing was removed; to remove these backups, add --yes\n");
+    if (code == CLI_OK) {
+        code = conclude(cli, pruned, is_abandoned);
     }
     json_decref(pruned->chains);
     repository_close(repository);
@@ -225,10 +339,15 @@ const struct cli_command cli_archive_prune_commands[] = {
                 "days, all pinned full backups, and the newest full backup of each chain with "
                 "everything after it. Without --yes, the command only shows what it would remove.\n"
                 "\n"
+                "With --abandoned, it removes all unpinned backups of one cluster, even the last "
+                "copy of its data. It keeps a chain that is younger than --retention, damaged, or "
+                "needed by a restored cluster, and exits with status 4 if it keeps all chains.\n"
+                "\n"
                 "Examples:\n"
                 "  holdfast archive prune 's3://second?region=eu-north-1' --retention 90\n"
                 "  holdfast archive prune 's3://second?region=eu-north-1' --retention 90 --yes\n",
-        .flags = CLI_FLAG(YES) | CLI_FLAG(CLUSTER) | CLI_FLAG(KEY_FILE) | CLI_FLAG(RETENTION),
+        .flags = CLI_FLAG(YES) | CLI_FLAG(CLUSTER) | CLI_FLAG(KEY_FILE) | CLI_FLAG(RETENTION) |
+                 CLI_FLAG(ABANDONED),
         .target = CLI_TARGET_FILES,
         .is_long = true,
         .run = run_archive_prune,

@@ -75,6 +75,7 @@ enum cli_flag {
     CLI_KEY_FILE,
     CLI_WORK_DIR,
     CLI_RETENTION,
+    CLI_ABANDONED,
     CLI_PREFIX,
     CLI_READY,
     CLI_WAIT,

@@ -219,8 +219,15 @@ static enum status remove_planned(struct pruning *pruning, struct error *error)
 {
     const struct catalog *catalog = pruning->options->catalog;
     const struct retention_plan *plan = pruning->options->plan;
+    char name[NAMES_BYTES];
     enum status status = STATUS_OK;
 
+    /* First, because a second run would not find a chain that has only these marks. */
+    for (size_t i = 0; i < plan->n_retentions && status == STATUS_OK; i++) {
+        names_retention(pruning->options->base, &catalog->retentions[i], name);
+        status = remove_one(pruning, name, error);
+        (void)is_held(pruning, &status, error); /* The next one may not be. */
+    }
     for (size_t i = 0; i < catalog->n_fulls && status == STATUS_OK; i++) {
         if (plan->drops_full[i]) {
             status = remove_full(pruning, &catalog->fulls[i], error);
@@ -240,12 +247,10 @@ static enum status remove_planned(struct pruning *pruning, struct error *error)
         status = remove_orphan(pruning, catalog->orphans[i].name, error);
         (void)is_held(pruning, &status, error); /* The next one may not be. */
     }
-    for (size_t i = 0; i < plan->n_retentions && status == STATUS_OK; i++) {
-        char name[NAMES_BYTES];
-
-        names_retention(pruning->options->base, &catalog->retentions[i], name);
+    if (status == STATUS_OK && plan->drops_parent && pruning->totals->held == 0) {
+        names_parent(pruning->options->base, name);
         status = remove_one(pruning, name, error);
-        (void)is_held(pruning, &status, error); /* As above. */
+        (void)is_held(pruning, &status, error); /* It is counted. */
     }
     return status;
 }

@@ -195,36 +195,52 @@ void retention_plan(const struct catalog *catalog, const struct retention_policy
     }
 }
 
-/* The age of a chain with a damaged object is unknown, and the damage may be temporary. */
-static bool has_expired(const struct catalog *catalog, const struct retention_policy *policy,
-                        uint64_t now_ms)
+uint64_t retention_last_time_ms(const struct catalog *catalog)
 {
-    const uint64_t kept_ms =
-        (policy->deltas_ms > policy->fulls_ms ? policy->deltas_ms : policy->fulls_ms) +
-        policy->grace_ms;
     uint64_t newest_ms = catalog->last_time_ms;
 
     for (size_t i = 0; i < catalog->n_fulls; i++) {
         newest_ms =
             catalog->fulls[i].time_ms > newest_ms ? catalog->fulls[i].time_ms : newest_ms;
     }
-    return catalog->n_damaged == 0 && catalog->end_damage[0] == '\0' && now_ms >= newest_ms &&
-           now_ms - newest_ms >= kept_ms;
+    return newest_ms;
 }
 
-bool retention_plan_abandoned(const struct catalog *catalog, const struct retention_policy *policy,
-                              uint64_t full_index, uint64_t now_ms, struct retention_plan *plan)
+enum retention_age retention_age_of(const struct catalog *catalog,
+                                    const struct retention_policy *policy, uint64_t now_ms)
 {
-    if (full_index <= catalog_highest_index(catalog) || !has_expired(catalog, policy, now_ms)) {
-        return false;
+    const uint64_t kept_ms =
+        (policy->deltas_ms > policy->fulls_ms ? policy->deltas_ms : policy->fulls_ms) +
+        policy->grace_ms;
+    const uint64_t newest_ms = retention_last_time_ms(catalog);
+
+    if (now_ms < newest_ms || now_ms - newest_ms < kept_ms) {
+        return RETENTION_YOUNG;
     }
+    return catalog->n_damaged > 0 || catalog->end_damage[0] != '\0' ? RETENTION_DAMAGED
+                                                                    : RETENTION_EXPIRED;
+}
+
+void retention_plan_all(const struct catalog *catalog, struct retention_plan *plan)
+{
     open_plan(catalog, plan);
+    plan->drops_parent = catalog->has_parent;
     plan->n_orphans = catalog->n_orphans;
     plan->n_retentions = catalog->n_retentions;
     drop_up_to(catalog, UINT64_MAX, plan);
     for (size_t i = 0; i < catalog->n_fulls; i++) {
         drop_full(catalog, i, plan);
     }
+}
+
+bool retention_plan_abandoned(const struct catalog *catalog, const struct retention_policy *policy,
+                              uint64_t full_index, uint64_t now_ms, struct retention_plan *plan)
+{
+    if (full_index <= catalog_highest_index(catalog) ||
+        retention_age_of(catalog, policy, now_ms) != RETENTION_EXPIRED) {
+        return false;
+    }
+    retention_plan_all(catalog, plan);
     if (plan->bytes == 0 && plan->n_orphans == 0 && plan->n_retentions == 0) {
         retention_plan_close(plan);
         return false;

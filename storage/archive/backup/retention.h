@@ -44,6 +44,7 @@ struct retention_plan {
     bool *drops_full;
     size_t n_orphans; /* So many of the orphans, from the first. */
     size_t n_retentions; /* The same of the retention marks. */
+    bool drops_parent;
     uint64_t bytes;   /* Of all that goes, but for orphans. */
 };
 
@@ -53,9 +54,22 @@ struct retention_policy retention_of_days(unsigned days);
 /* @now_ms: cluster time. The caller ends with retention_plan_close(). */
 void retention_plan(const struct catalog *catalog, const struct retention_policy *policy,
                     uint64_t now_ms, struct retention_plan *plan);
-/* For a chain that nobody continues: plan to remove all of it, except pinned fulls. False, and
- * there is no plan, unless it has something to remove, all of it is older than the policy keeps,
- * and another chain has a later full, at @full_index. */
+
+/* Of a whole chain, which nobody continues. */
+enum retention_age {
+    RETENTION_YOUNG,   /* The policy still keeps its last point. */
+    RETENTION_DAMAGED, /* The age of a damaged object is unknown, and the damage may be temporary. */
+    RETENTION_EXPIRED,
+};
+enum retention_age retention_age_of(const struct catalog *catalog,
+                                    const struct retention_policy *policy, uint64_t now_ms);
+/* The cluster time of that point; 0: the chain has none. */
+uint64_t retention_last_time_ms(const struct catalog *catalog);
+
+/* Plan to remove the whole chain, except pinned fulls. It may be the last copy of its data. */
+void retention_plan_all(const struct catalog *catalog, struct retention_plan *plan);
+/* The same if it has expired, has something to remove, and another chain of its cluster has a later
+ * full, at @full_index. Otherwise false, and there is no plan. */
 bool retention_plan_abandoned(const struct catalog *catalog, const struct retention_policy *policy,
                               uint64_t full_index, uint64_t now_ms, struct retention_plan *plan);
 void retention_plan_close(struct retention_plan *plan);

@@ -252,6 +252,11 @@ static void make_old_full(struct fixture *f, const char *cluster_id, uint64_t no
     archive_fixture_go_on(archive, 1);
 }
 
+static enum cli_exit abandon(struct fixture *f, const char *cluster_id)
+{
+    return run(f, "prune", f->archive->url, "--abandoned", "--cluster", cluster_id, "--retention=1", "--yes", NULL);
+}
+
 static void a_parent_is_kept_until_its_child_is_verified(void **state)
 {
     static const char old[] = "00000000-0000-4000-8000-000000000001";
@@ -274,12 +279,55 @@ static void a_parent_is_kept_until_its_child_is_verified(void **state)
         STATUS_OK);
     assert_int_equal(run(f, "prune", archive->url, "--cluster", old, "--yes", NULL), CLI_OK);
     assert_non_null(strstr(output(f), "were removed: 0 full"));
+    assert_int_equal(abandon(f, old), CLI_CONFLICT);
+    assert_non_null(strstr(output(f), "kept (needed)"));
 
     assert_int_equal(marks_verified(archive->repository, full, &verification, archive->work_path,
                                     &archive->error),
                      STATUS_OK);
     assert_int_equal(run(f, "prune", archive->url, "--cluster", old, "--yes", NULL), CLI_OK);
     assert_non_null(strstr(output(f), "were removed: 1 full"));
+    for (unsigned i = 0; i < 2; i++) { /* Nothing of them remains for the second run. */
+        assert_int_equal(abandon(f, old), i == 0 ? CLI_OK : CLI_NOT_FOUND);
+        assert_int_equal(abandon(f, parent.cluster_id), i == 0 ? CLI_OK : CLI_NOT_FOUND);
+    }
+    archive_fixture_check_restore(archive, UINT64_MAX, archive->points[30].time_ms, &archive->points[30]);
+}
+
+static void an_abandoned_chain_stays_if_it_is_young_damaged_or_pinned(void **state)
+{
+    struct fixture *f = *state;
+    struct archive_fixture *archive = f->archive;
+    const char *id = archive->cluster_id;
+    char manifest[NAMES_BYTES];
+    struct catalog catalog;
+    size_t n;
+    struct archive_fixture_object *objects = archive_fixture_read_objects(archive, &n);
+
+    assert_int_equal(run(f, "prune", archive->url, "--abandoned", "--yes", "--cluster", id, NULL), CLI_USAGE);
+    assert_int_equal(run(f, "prune", archive->url, "--abandoned", "--yes", "--retention=1", NULL), CLI_USAGE);
+    assert_int_equal(run(f, "prune", archive->url, "--abandoned", "--yes", "--cluster", id, "--retention", LONG, "-ojson", NULL), CLI_CONFLICT);
+    assert_non_null(strstr(output(f), "\"young\""));
+    assert_int_equal(run(f, "prune", archive->url, "--abandoned", "--cluster", id, "--retention=1", NULL), CLI_OK);
+    assert_non_null(strstr(output(f), "last point: 2023-11-14"));
+    assert_non_null(strstr(output(f), "this cluster can no longer be restored from this repository"));
+
+    archive_fixture_load(archive, &catalog);
+    names_manifest(catalog.fulls[0].directory, manifest);
+    archive_fixture_flip(archive, manifest, 20);
+    assert_int_equal(abandon(f, id), CLI_CONFLICT);
+    assert_non_null(strstr(output(f), "kept (damaged)"));
+    archive_fixture_flip(archive, manifest, 20);
+    archive_fixture_check_objects(archive, objects, n);
+
+    assert_int_equal(marks_pin(archive->repository, catalog.fulls[1].directory, archive->work_path, &archive->error), STATUS_OK);
+    assert_int_equal(abandon(f, id), CLI_OK);
+    assert_non_null(strstr(output(f), "were removed: 1 full"));
+    assert_non_null(strstr(output(f), "kept (pinned)"));
+    assert_null(strstr(output(f), "can no longer be restored"));
+    assert_int_equal(run(f, "verify", archive->url, "--work-dir", archive->work_path, NULL), CLI_OK);
+    catalog_close(&catalog);
+    archive_fixture_forget_objects(objects, n);
 }
 
 static void a_copy_has_what_the_archive_has(void **state)
@@ -560,6 +608,7 @@ int main(void)
         TEST(verify_reports_damage_that_a_restore_avoids),
         TEST(the_list_shows_gaps),
         TEST(a_parent_is_kept_until_its_child_is_verified),
+        TEST(an_abandoned_chain_stays_if_it_is_young_damaged_or_pinned),
         TEST(a_copy_leaves_out_damaged_objects),
         TEST(a_copy_says_what_it_could_not_check),
         TEST(an_export_is_not_taken_for_a_damaged_snapshot),
