@@ -83,6 +83,7 @@ libraftroom_a_SOURCES = \
 	raft/node/node_damage.c \
 	raft/node/node_identity.c \
 	raft/node/node_joining.c \
+	raft/node/node_leftovers.c \
 	raft/node/node_log.c \
 	raft/node/node_messages.c \
 	raft/node/node_peers.c \

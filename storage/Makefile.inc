@@ -19,19 +19,21 @@ libstorage_a_SOURCES = \
 	storage/archive/archiver/archiver_removed.c \
 	storage/archive/archiver/archiver_retention.c \
 	storage/archive/archiver/archiver_space.c \
+	storage/archive/archiver/archiver_standby.c \
 	storage/archive/archiver/archiver_turn.c \
 	storage/archive/archiver/chain_state.c storage/archive/archiver/chain_state.h \
-	storage/archive/archiver/forecast.c storage/archive/archiver/forecast.h \
 	storage/archive/archiver/full_due.c storage/archive/archiver/full_due.h \
 	storage/archive/archiver/job.c storage/archive/archiver/job.h \
 	storage/archive/backup/ahead.c storage/archive/backup/ahead.h \
 	storage/archive/backup/catalog.c storage/archive/backup/catalog.h \
 	storage/archive/backup/catalog_order.c \
+	storage/archive/backup/catalog_tail.c storage/archive/backup/catalog_tail.h \
 	storage/archive/backup/chain_walk.c storage/archive/backup/chain_walk.h \
 	storage/archive/backup/contents.c storage/archive/backup/contents.h \
 	storage/archive/backup/copy.c storage/archive/backup/copy.h \
 	storage/archive/backup/copy_check.c storage/archive/backup/copy_check.h \
 	storage/archive/backup/delta.c storage/archive/backup/delta.h \
+	storage/archive/backup/forecast.c storage/archive/backup/forecast.h \
 	storage/archive/backup/full.c storage/archive/backup/full.h \
 	storage/archive/backup/full_cursor.c storage/archive/backup/full_cursor.h \
 	storage/archive/backup/manifest.c storage/archive/backup/manifest.h \
@@ -42,6 +44,7 @@ libstorage_a_SOURCES = \
 	storage/archive/backup/repository_open.c storage/archive/backup/repository_open.h \
 	storage/archive/backup/retention.c storage/archive/backup/retention.h \
 	storage/archive/backup/retention_delay.c storage/archive/backup/retention_delay.h \
+	storage/archive/backup/unused.c storage/archive/backup/unused.h \
 	storage/archive/feed/chain_reader.c storage/archive/feed/chain_reader.h \
 	storage/archive/feed/feed.c storage/archive/feed/feed.h \
 	storage/archive/feed/feed_private.h storage/archive/feed/feed_source.c \
@@ -247,6 +250,7 @@ unit_tests += \
 	tests/unit/storage/archive/archiver/test_archive_lessons \
 	tests/unit/storage/archive/archiver/test_archive_lessons_objects \
 	tests/unit/storage/archive/archiver/test_archive_loss \
+	tests/unit/storage/archive/archiver/test_archive_standby \
 	tests/unit/storage/archive/archiver/test_archive_wrong_hashes \
 	tests/unit/storage/archive/archiver/test_archive_trials \
 	tests/unit/storage/archive/archiver/test_forecast \
@@ -367,6 +371,8 @@ tests_unit_storage_archive_archiver_test_archive_lessons_objects_LDFLAGS = \
 	$(AM_LDFLAGS) -Wl,--wrap=clock_gettime,--wrap=repository_create
 tests_unit_storage_archive_archiver_test_archive_loss_LDFLAGS = \
 	$(AM_LDFLAGS) -Wl,--wrap=repository_create,--wrap=repository_remove
+tests_unit_storage_archive_archiver_test_archive_standby_LDFLAGS = \
+	$(AM_LDFLAGS) -Wl,--wrap=repository_path,--wrap=repository_list,--wrap=repository_read
 tests_unit_storage_archive_backup_test_archive_ahead_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=repository_read
 tests_unit_storage_archive_backup_test_archive_merge_LDFLAGS = $(MERGE_FAULTS)
 tests_unit_storage_archive_backup_test_archive_merge_faults_LDFLAGS = $(MERGE_FAULTS)

@@ -315,7 +315,8 @@ faults_scripts = \
 	tests/faults/platform/test_repair_upgrade \
 	tests/faults/platform/test_replace \
 	tests/faults/platform/test_resource_limits \
-	tests/faults/platform/test_retention
+	tests/faults/platform/test_retention \
+	tests/faults/platform/test_unused_archive
 
 interop_programs = \
 	tests/interop/test_pgbouncer \

@@ -15,6 +15,8 @@ const char *job_warning_code(enum job_warning kind)
     static const char *const codes[JOB_WARNINGS] = {
         [JOB_WARNING_KEYS] = "issuer-keys-failing",
         [JOB_WARNING_SENTRY] = "sentry-failing",
+        [JOB_WARNING_REPLACED] = "replaced-data",
+        [JOB_WARNING_UNUSED_ARCHIVE] = "archive-unused",
     };
 
     return codes[kind];

@@ -463,16 +463,6 @@ static void look_at_initial_cluster(struct search *search)
     }
 }
 
-static void look_at_leftovers(struct search *search)
-{
-    if (search->status->has_leftovers) {
-        add(search, WARNING_LEFTOVERS, 0,
-            "this node's data directory has a folder replaced-* or replacement that is more than a "
-            "week old, and may hold erased users: delete it once you no longer need the writes "
-            "that the restore has discarded");
-    }
-}
-
 /* --- Time --- */
 
 #define SPAN_BYTES 32
@@ -573,7 +563,6 @@ unsigned warnings_find(const struct node_status *status, struct warning list[WAR
     look_at_targets(&search);
     look_at_api(&search);
     look_at_initial_cluster(&search);
-    look_at_leftovers(&search);
     return search.n;
 }
 
@@ -603,7 +592,6 @@ const char *warning_code(enum warning_kind kind)
         [WARNING_TIME_HELD] = "time-held",
         [WARNING_TIME_OFFSET] = "clock-offset",
         [WARNING_FORMS_ALONE] = "join-missing",
-        [WARNING_LEFTOVERS] = "replaced-data",
     };
 
     return codes[kind];
@@ -671,7 +659,7 @@ static bool is_over(const struct warning *list, unsigned n, enum warning_kind ki
 
 static bool is_repeated(enum warning_kind kind)
 {
-    return kind != WARNING_OPEN && kind != WARNING_FORMS_ALONE && kind != WARNING_LEFTOVERS;
+    return kind != WARNING_OPEN && kind != WARNING_FORMS_ALONE;
 }
 
 void warnings_log(struct warnings_log *log, const struct node_status *status, uint64_t now_ms)

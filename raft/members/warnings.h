@@ -29,7 +29,6 @@ enum warning_kind {
     WARNING_TIME_HELD,     /* Cluster time waits for consent. */
     WARNING_TIME_OFFSET,   /* It differs from the majority clock. */
     WARNING_FORMS_ALONE,   /* With an empty disk, this node would form a second cluster. */
-    WARNING_LEFTOVERS,     /* Its directory still has what a restore has replaced. */
     WARNING_KINDS
 };
 

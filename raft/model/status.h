@@ -203,7 +203,6 @@ struct node_status {
     bool needs_no_token;           /* Requests without one may do everything ... */
     bool is_api_exposed;           /* ... and may come from other machines. */
     bool would_form_alone;         /* See struct node_options. */
-    bool has_leftovers;            /* replacement_has_leftovers() */
     struct member_trouble trouble; /* Of this node, also before it is a member. */
     unsigned n_members;
     struct node_member members[LIMIT_MEMBERS];

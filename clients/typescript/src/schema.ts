@@ -1041,7 +1041,7 @@ export interface components {
         };
         Readiness: {
             ready: boolean;
-            /** @description Machine-readable warnings; later versions may add more: state-differs, states-split, clock-offset, time-held, member-clock, archive-behind, archive-space-low, archive-retention-short, archive-retention-lowered, archive-retention-differs, restore-slow, archive-unprotected, issuer-keys-failing, mirror-failing, sentry-failing, mirror-behind, no-majority, no-leader, member-silent, member-unreachable, disk-nearly-full, member-not-encrypted, member-falls-behind, member-lags, member-copied, member-in-doubt, member-damaged, member-diverged, transfer-failing, api-open, join-missing, replaced-data, certificate-expires, certificate-unusable, archives-differ, mirrors-differ, time-zone-missing. */
+            /** @description Machine-readable warnings; later versions may add more: state-differs, states-split, clock-offset, time-held, member-clock, archive-behind, archive-space-low, archive-retention-short, archive-retention-lowered, archive-retention-differs, archive-unused, archive-unverified, restore-slow, archive-unprotected, issuer-keys-failing, mirror-failing, sentry-failing, mirror-behind, no-majority, no-leader, member-silent, member-unreachable, disk-nearly-full, member-not-encrypted, member-falls-behind, member-lags, member-copied, member-in-doubt, member-damaged, member-diverged, transfer-failing, api-open, join-missing, replaced-data, certificate-expires, certificate-unusable, archives-differ, mirrors-differ, time-zone-missing. */
             warnings?: string[];
             /** @description Human-readable messages about members and certificates that need attention. */
             details?: string[];

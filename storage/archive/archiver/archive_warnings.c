@@ -153,6 +153,21 @@ static bool find_differing(const struct archiver_status *statuses, size_t n, cha
     return false;
 }
 
+static bool find_overdue(const struct archiver_status *statuses, size_t n, char *text)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (statuses[i].is_overdue) {
+            (void)snprintf(text, ARCHIVE_WARNING_BYTES,
+                           "the archive %s keeps expired backups, which may hold erased users, "
+                           "until a later backup passes a test restore: see the log of the node "
+                           "that writes to it",
+                           statuses[i].url);
+            return true;
+        }
+    }
+    return false;
+}
+
 static const struct {
     const char *code;
     bool (*find)(const struct archiver_status *statuses, size_t n, char *text);
@@ -163,6 +178,7 @@ static const struct {
     [ARCHIVE_WARNING_EXPOSED] = {"archive-unprotected", find_exposed},
     [ARCHIVE_WARNING_LOWERED] = {"archive-retention-lowered", find_lowered},
     [ARCHIVE_WARNING_DIFFERS] = {"archive-retention-differs", find_differing},
+    [ARCHIVE_WARNING_OVERDUE] = {"archive-unverified", find_overdue},
 };
 
 const char *archive_warning_code(enum archive_warning warning)

@@ -12,6 +12,7 @@ enum archive_warning {
     ARCHIVE_WARNING_EXPOSED,   /* New writes cannot be restored before the next full backup. */
     ARCHIVE_WARNING_LOWERED,   /* A lower retention is going to delete backups. */
     ARCHIVE_WARNING_DIFFERS,   /* The node that archives has a lower retention than this one. */
+    ARCHIVE_WARNING_OVERDUE,   /* Expired backups stay until a test restore succeeds. */
     ARCHIVE_WARNINGS
 };
 

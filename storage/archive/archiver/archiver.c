@@ -23,6 +23,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/core/backoff.h"
@@ -50,7 +51,6 @@
 #define FIRST_VERIFY_MS (3600ull * 1000) /* A node that is started every day verifies too. */
 #define MARK_MS         60000u
 #define STAND_IN_MS     180000u
-#define STAND_IN_FOR_MS 600000u /* Then it is looked whether the other one does it. */
 
 /* @ms later than @then_ms; UINT64_MAX: never. */
 uint64_t archiver_later(uint64_t then_ms, uint64_t ms)
@@ -112,50 +112,6 @@ void archiver_set_activity(struct archiver *archiver, enum archiver_activity act
 }
 
 /* --- Turns --- */
-
-/* The other one may not get to the repository, or not know that it should. That two archive at
- * once, later, does no harm. The lag was just found out. */
-static void stand_in_if_needed(struct archiver *archiver)
-{
-    uint64_t most_ms = archiver->options.schedule.stand_in_ms;
-    uint64_t lag_ms = archiver->lag.since_ms == 0 ? 0 : clock_ms() - archiver->lag.since_ms;
-
-    most_ms += (uint64_t)rand_r(&archiver->random) % (most_ms / 4 + 1); /* Not all at once. */
-    if (lag_ms >= most_ms) {
-        archiver->stand_in_until_ms = clock_ms() + STAND_IN_FOR_MS;
-        log_warn("archive",
-                 "taking over archiving from a node that is falling behind repository=%s "
-                 "behind_ms=%" PRIu64,
-                 archiver->status.url, lag_ms);
-    }
-}
-
-/* Another node archives. Now and then it is looked how far it is, so that the journal need not keep
- * more than this node would need to go on from there. */
-static enum status watch_other(struct archiver *archiver, struct error *error)
-{
-    enum status status = STATUS_OK;
-
-    chain_state_note(&archiver->chain, CHAIN_FORGOTTEN);
-    archiver->jobs.test_failure[0] = '\0'; /* The other one tries. */
-    archiver->jobs.full_failure[0] = '\0';
-    archiver->marks.was_full = false;
-    archiver->marks.skips_delay = false;
-    archiver_give_up_merge(archiver);
-    /* A turn that skips the check would count as a recovery. */
-    if (archiver->n_retries > 0 || clock_ms() >= archiver->watch_due_ms) {
-        archiver->watch_due_ms = clock_ms() + archiver->options.schedule.stand_in_ms / 4;
-        archiver->known_index = 0; /* Who archives tells what is lost. */
-        status = archiver_load_catalog(archiver, error);
-        archiver->known_index = 0;
-        chain_state_note(&archiver->chain, CHAIN_FORGOTTEN); /* It changes. */
-        if (status == STATUS_OK) {
-            stand_in_if_needed(archiver);
-            status = archiver_forecast(archiver, error);
-        }
-    }
-    return status;
-}
 
 static void succeed(struct archiver *archiver, enum archiver_activity rests, bool is_done)
 {
@@ -237,6 +193,7 @@ static void set_base(struct archiver *archiver, uint64_t node_id)
         memcpy(archiver->base, base, sizeof base);
         chain_state_note(&archiver->chain, CHAIN_FORGOTTEN);
         archiver->known_index = 0;
+        archiver->reload_due_ms = 0;
     }
 }
 
@@ -266,8 +223,12 @@ static void turn(struct archiver *archiver)
     is_archiving = is_writer || archiver->jobs.kind != JOB_NONE ||
                    (archiver->asked > archiver->status.completed &&
                     (options->is_behind == NULL || !options->is_behind(options->data)));
-    status =
-        is_archiving ? archiver_take_turn(archiver, &turn, &error) : watch_other(archiver, &error);
+    if (archiver->was_writer && !is_writer) {
+        archiver_hand_over(archiver);
+    }
+    status = is_archiving ? archiver_take_turn(archiver, &turn, &error)
+                          : archiver_watch_other(archiver, &error);
+    archiver->was_writer = is_writer && status == STATUS_OK;
     archiver_lift_journal_limit(archiver, is_archiving);
     if (status == STATUS_OK) {
         succeed(archiver, is_writer ? ARCHIVER_IDLE : ARCHIVER_STANDBY,
@@ -487,6 +448,16 @@ void archiver_close(struct archiver *archiver)
 const char *archiver_url(const struct archiver *archiver)
 {
     return archiver->url;
+}
+
+bool archiver_writes_to(const struct archiver *archiver, const char *directory)
+{
+    const char *path = repository_path(archiver->repository);
+    struct stat own;
+    struct stat other;
+
+    return path != NULL && stat(path, &own) == 0 && stat(directory, &other) == 0 &&
+           own.st_dev == other.st_dev && own.st_ino == other.st_ino;
 }
 
 uint64_t archiver_ask(struct archiver *archiver)

@@ -89,6 +89,9 @@ void archiver_close(struct archiver *archiver);
 /* With what is secret in it. */
 const char *archiver_url(const struct archiver *archiver);
 
+/* Whether its repository is this directory, under any name. */
+bool archiver_writes_to(const struct archiver *archiver, const char *directory);
+
 /* Have all that was executed so far archived now, and a full made, by this node even if another one
  * archives. Gives the number of the request, for archiver_status.completed. */
 uint64_t archiver_ask(struct archiver *archiver);
@@ -156,6 +159,7 @@ struct archiver_status {
     struct catalog_full last_full; /* That is whole; directory "": none. */
     /* For so long what was deleted can still be restored; a pinned full has it longer. */
     uint64_t forgets_after_ms;
+    bool is_overdue; /* An older full stays, because no later one has passed a test restore. */
     uint64_t restore_ms;           /* That a restore of all of it would take, about. */
     struct archiver_forecast forecast;
     struct archiver_retention retention;

@@ -7,6 +7,7 @@
 #include "base/os/log.h"
 #include "base/core/memory.h"
 #include "storage/archive/archiver/archiver_private.h"
+#include "storage/archive/backup/catalog_tail.h"
 #include "storage/archive/backup/full.h"
 #include "storage/archive/archiver/full_due.h"
 
@@ -57,6 +58,7 @@ void archiver_count_catalog(struct archiver *archiver)
     struct archiver_status *status = &archiver->status;
     const struct catalog *catalog = &archiver->catalog;
     const struct catalog_full *newest = newest_whole(catalog);
+    const size_t kept = catalog_newest_verified(catalog);
     size_t i = catalog_last_verified(catalog);
 
     status->index = archiver_end_of_chain(archiver);
@@ -70,6 +72,9 @@ void archiver_count_catalog(struct archiver *archiver)
     archiver->restore = forecast_restore(catalog, archiver->replay_bytes, archiver->is_large);
     status->restore_ms = archiver->restore.import_ms + archiver->restore.replay_ms;
     status->forgets_after_ms = forgets_after_ms(archiver);
+    status->is_overdue = kept + 1 < catalog->n_fulls &&
+                         archiver_later(catalog->fulls[kept].time_ms, status->forgets_after_ms) <
+                             retention_last_time_ms(catalog);
     if (i < catalog->n_fulls) {
         status->verified_ms = catalog->fulls[i].verified.when_ms;
         status->verified_revision = catalog->fulls[i].verified.revision;
@@ -85,6 +90,22 @@ static void find_lag_from(const struct archiver *archiver, uint64_t last_index,
 
     archiver_find_lag(archiver, index,
                       index == archiver_end_of_chain(archiver) ? archiver->lag.since_ms : 0, lag);
+}
+
+/* A catalog without deltas ends at its newest full. But the writer must continue from where it was,
+ * or the steps between two fulls would never be archived. */
+static void keep_end(const struct archiver *archiver, struct catalog *loaded)
+{
+    const struct catalog *known = &archiver->catalog;
+    const size_t i = catalog_find_full(loaded, known->last_index, UINT64_MAX, UINT64_MAX);
+
+    if (archiver->known_index != 0 && !archiver->chain.has_gap &&
+        known->n_deltas + loaded->n_deltas + loaded->n_merged == 0 && i < loaded->n_fulls &&
+        loaded->fulls[i].index == known->last_index) {
+        loaded->last_index = known->last_index;
+        loaded->last_revision = known->last_revision;
+        loaded->last_time_ms = known->last_time_ms;
+    }
 }
 
 enum status archiver_load_catalog(struct archiver *archiver, struct error *error)
@@ -106,6 +127,7 @@ enum status archiver_load_catalog(struct archiver *archiver, struct error *error
         log_warn("archive", "full backups are damaged repository=%s number=%zu: %s",
                  archiver->status.url, catalog.n_damaged, catalog.damage);
     }
+    keep_end(archiver, &catalog);
     newest = newest_whole(&catalog);
     archiver->replay_bytes =
         forecast_replay_bytes(&catalog, newest == NULL ? 0 : newest->index, UINT64_MAX);
@@ -121,6 +143,28 @@ enum status archiver_load_catalog(struct archiver *archiver, struct error *error
     archiver_unlock(archiver);
     chain_state_note(&archiver->chain, CHAIN_LOADED);
     archiver_note_losses(archiver, &last_full);
+    archiver_note_retention(archiver);
+    return STATUS_OK;
+}
+
+/* The forecast of a restore stays as it is: it would lack the newer full backups. */
+enum status archiver_follow_end(struct archiver *archiver, struct error *error)
+{
+    struct catalog_tail tail;
+    struct archiver_lag lag;
+    const enum status status =
+        catalog_tail_load(archiver->repository, archiver->base, archiver->options.keys,
+                          &archiver->catalog, &tail, error);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    find_lag_from(archiver, tail.last.last_index, &lag);
+    archiver_lock(archiver);
+    catalog_tail_append(&archiver->catalog, &tail);
+    archiver->lag = lag;
+    archiver_count_catalog(archiver);
+    archiver_unlock(archiver);
     archiver_note_retention(archiver);
     return STATUS_OK;
 }

@@ -10,7 +10,7 @@
 #include "base/core/pace.h"
 #include "storage/archive/archiver/archiver.h"
 #include "storage/archive/archiver/chain_state.h"
-#include "storage/archive/archiver/forecast.h"
+#include "storage/archive/backup/forecast.h"
 #include "storage/archive/archiver/job.h"
 #include "storage/archive/backup/merge.h"
 
@@ -73,6 +73,8 @@ struct archiver {
     uint64_t known_index; /* Where the chain ended last, while this node archives; else 0. */
     uint64_t prune_due_ms;
     uint64_t watch_due_ms;
+    uint64_t reload_due_ms; /* Of the whole catalog, while another node writes. */
+    bool was_writer;        /* In the last turn, which succeeded. */
     uint64_t stand_in_until_ms; /* Another node should archive, and does not. */
     uint64_t verify_due_ms;
     struct archiver_jobs jobs;
@@ -142,6 +144,12 @@ MUST_USE enum status archiver_take_last_turn(struct archiver *archiver, struct e
 /* After each turn: lift or restore the journal's size limit. */
 void archiver_lift_journal_limit(struct archiver *archiver, bool is_archiving);
 
+/* archiver_standby.c */
+
+/* Archive what waits, because the next writer may be a new member that lacks those entries. */
+void archiver_hand_over(struct archiver *archiver);
+MUST_USE enum status archiver_watch_other(struct archiver *archiver, struct error *error);
+
 /* archiver_lag.c: without the lock held, if nothing else is said. */
 
 /* The lag of a chain that ends at @index. @since_ms: as long as it has been so, if it ended there
@@ -200,6 +208,8 @@ bool archiver_has_full(const struct archiver *archiver);
 /* What the status says of the catalog. With the lock held. */
 void archiver_count_catalog(struct archiver *archiver);
 MUST_USE enum status archiver_load_catalog(struct archiver *archiver, struct error *error);
+/* Add the deltas that another node has written. As catalog_tail_load(). */
+MUST_USE enum status archiver_follow_end(struct archiver *archiver, struct error *error);
 /* One delta of what the journal has. STATUS_END: nothing waits. STATUS_NOT_FOUND: there is a gap.
  */
 MUST_USE enum status archiver_make_delta(struct archiver *archiver, struct error *error);

@@ -83,6 +83,15 @@ static enum status continue_chain(struct archiver *archiver, bool is_forced, str
     const bool is_damaged = archiver->catalog.end_damage_index != 0;
     enum status status = make_deltas(archiver, is_forced || had_gap || is_damaged, error);
 
+    /* The previous writer may have continued the chain since the catalog was loaded. */
+    if (status == STATUS_NOT_FOUND && !had_gap && !is_damaged && !archiver->is_local) {
+        status = archiver_load_catalog(archiver, error);
+        if (status != STATUS_OK) {
+            return status;
+        }
+        chain_state_note(&archiver->chain, CHAIN_DOUBTED);
+        status = make_deltas(archiver, true, error);
+    }
     chain_state_note_gap(&archiver->chain, status == STATUS_NOT_FOUND);
     if (status != STATUS_NOT_FOUND) {
         return status;
@@ -168,8 +177,13 @@ static enum status back_up(struct archiver *archiver, const struct archiver_turn
 {
     const bool begins_full =
         wants_full(archiver, turn->is_chosen) && !archiver_other_has_copy(archiver);
+    const bool is_test_due = may_test && archiver_verify_is_due(archiver);
+    /* A test restore may choose a point before the newest full. */
+    const bool is_forced =
+        begins_full || turn->is_asked ||
+        (is_test_due && archiver->status.last_full.index > archiver_end_of_chain(archiver));
     enum status status = archiver_has_full(archiver) || archiver->catalog.has_parent
-                             ? continue_chain(archiver, begins_full || turn->is_asked, error)
+                             ? continue_chain(archiver, is_forced, error)
                              : STATUS_OK;
 
     if (status != STATUS_OK) {
@@ -184,7 +198,7 @@ static enum status back_up(struct archiver *archiver, const struct archiver_turn
         }
     } else if (begins_full && wants_full(archiver, turn->is_chosen)) {
         archiver_begin_jobs(archiver, archiver->is_large ? JOB_RESTORE : JOB_EXPORT_LIVE);
-    } else if (may_test && archiver->jobs.kind == JOB_NONE && archiver_verify_is_due(archiver)) {
+    } else if (is_test_due && archiver->jobs.kind == JOB_NONE) {
         archiver_begin_jobs(archiver, JOB_TEST);
     }
     archiver_start_job(archiver);

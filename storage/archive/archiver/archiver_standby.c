@@ -1,0 +1,84 @@
+/* A turn while another node writes the chain. This node follows the chain's end, so that its
+ * journal keeps no more than it would need to continue from there, and takes over if that end lags.
+ */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/os/clock.h"
+#include "base/os/log.h"
+#include "storage/archive/archiver/archiver_private.h"
+
+#define STAND_IN_FOR_MS 600000U /* Afterwards, this node checks whether the other one writes. */
+#define RELOAD_PERIODS  5U /* Of schedule.stand_in_ms, between two loads of the whole catalog. */
+
+void archiver_hand_over(struct archiver *archiver)
+{
+    struct error error;
+
+    if (archiver_take_last_turn(archiver, &error) != STATUS_OK) {
+        log_info("archive",
+                 "handing over to another node without a last incremental backup repository=%s: %s",
+                 archiver->status.url, error.text);
+    }
+}
+
+static uint64_t lag_ms(const struct archiver *archiver)
+{
+    return archiver->lag.since_ms == 0 ? 0 : clock_ms() - archiver->lag.since_ms;
+}
+
+/* Each listing of a directory walks all of it, and costs no fee. */
+static bool may_follow_end(const struct archiver *archiver)
+{
+    return archiver->n_retries == 0 && clock_ms() < archiver->reload_due_ms &&
+           repository_path(archiver->repository) == NULL;
+}
+
+/* The other node may not reach the repository, or not know that it is the writer. It does no harm
+ * if both write for a while. */
+static enum status check_writer(struct archiver *archiver, struct error *error)
+{
+    const uint64_t period_ms = archiver->options.schedule.stand_in_ms;
+    /* The nodes must not all take over at once. */
+    const uint64_t most_ms = period_ms + (uint64_t)rand_r(&archiver->random) % (period_ms / 4 + 1);
+    enum status status;
+
+    if (may_follow_end(archiver)) {
+        status = archiver_follow_end(archiver, error);
+        if (status == STATUS_OK ? lag_ms(archiver) < most_ms : status != STATUS_MISMATCH) {
+            return status;
+        }
+    }
+    archiver->reload_due_ms = clock_ms() + RELOAD_PERIODS * period_ms;
+    status = archiver_load_catalog(archiver, error);
+    if (status == STATUS_OK && lag_ms(archiver) >= most_ms) {
+        archiver->stand_in_until_ms = clock_ms() + STAND_IN_FOR_MS;
+        log_warn("archive",
+                 "taking over archiving from a node that is falling behind repository=%s "
+                 "behind_ms=%" PRIu64,
+                 archiver->status.url, lag_ms(archiver));
+    }
+    return status;
+}
+
+enum status archiver_watch_other(struct archiver *archiver, struct error *error)
+{
+    enum status status;
+
+    chain_state_note(&archiver->chain, CHAIN_FORGOTTEN);
+    archiver->jobs.test_failure[0] = '\0'; /* The writer tries again. */
+    archiver->jobs.full_failure[0] = '\0';
+    archiver->marks.was_full = false;
+    archiver->marks.skips_delay = false;
+    archiver_give_up_merge(archiver);
+    /* After a failure, a turn that skips the check would count as a recovery. */
+    if (archiver->n_retries == 0 && clock_ms() < archiver->watch_due_ms) {
+        return STATUS_OK;
+    }
+    archiver->watch_due_ms = clock_ms() + archiver->options.schedule.stand_in_ms / 4;
+    archiver->known_index = 0; /* Only the writer reports losses. */
+    status = check_writer(archiver, error);
+    archiver->known_index = 0;
+    chain_state_note(&archiver->chain, CHAIN_FORGOTTEN); /* The writer keeps changing it. */
+    return status == STATUS_OK ? archiver_forecast(archiver, error) : status;
+}
