@@ -111,6 +111,7 @@ preloads = \
 	tests/lib/faults/interpose.so \
 	tests/lib/faults/nosync.so \
 	tests/lib/faults/silent_resolver.so \
+	tests/lib/faults/worn_keys.so \
 	tests/lib/faults/stall.so
 EXTRA_DIST += $(preloads:.so=.c) tests/lib/servers/ceph-rgw tests/lib/shell
 CLEANFILES += $(preloads)
@@ -315,6 +316,7 @@ faults_scripts = \
 	tests/faults/platform/test_repair_upgrade \
 	tests/faults/platform/test_replace \
 	tests/faults/platform/test_resource_limits \
+	tests/faults/platform/test_key_updates \
 	tests/faults/platform/test_retention \
 	tests/faults/platform/test_unused_archive
 

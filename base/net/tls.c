@@ -13,6 +13,8 @@
 #include "base/net/pem.h"
 
 #define READ_BYTES (16u << 10) /* The most that one record holds. */
+/* RFC 8446, section 5.5, allows about 390 GB for one key of AES-GCM. */
+#define KEY_BYTES (UINT64_C(64) << 30)
 
 struct tls {
     SSL *ssl;
@@ -25,6 +27,7 @@ struct tls {
     tls_find_secret_cb find;
     char identity[TLS_IDENTITY_BYTES + 1];
     uint8_t secret[TLS_SECRET_BYTES];
+    uint64_t sealed_bytes; /* With the current key. */
     /* From a client: */
     tls_choose_cb choose;
     void *data;
@@ -404,15 +407,31 @@ enum status tls_take(struct tls *tls, struct slice received, struct buffer *plai
     return status;
 }
 
+/* A connection between nodes can last for years, so each side updates the key with which it sends.
+ */
+static bool write_plain(struct tls *tls, struct slice plain)
+{
+    size_t written = 0;
+
+    if (tls->sealed_bytes >= KEY_BYTES && tls->identity[0] != '\0') {
+        if (SSL_key_update(tls->ssl, SSL_KEY_UPDATE_NOT_REQUESTED) != 1) {
+            return false;
+        }
+        tls->sealed_bytes = 0;
+    }
+    if (SSL_write_ex(tls->ssl, plain.data, plain.size, &written) != 1) {
+        return false;
+    }
+    tls->sealed_bytes += written;
+    return true;
+}
+
 enum status tls_seal(struct tls *tls, struct slice plain, struct buffer *wire, struct error *error)
 {
-    size_t written;
-
     CHECK(tls->is_ready);
     forget_errors();
     tls->wire = wire;
-    if (plain.size == 0 || tls->is_broken ||
-        SSL_write_ex(tls->ssl, plain.data, plain.size, &written) == 1) {
+    if (plain.size == 0 || tls->is_broken || write_plain(tls, plain)) {
         return STATUS_OK;
     }
     tls->is_broken = true;
