@@ -2,8 +2,9 @@
 
 #include "base/core/limits.h"
 
-/* Larger values avoid page faults in busy threads; the C library maps 64 MiB at a time for each. */
-#define MOST_KEPT_BYTES  (64u << 20)
+/* Larger values avoid page faults in busy threads. It must stay below LMDB's table of 32 MiB:
+ * otherwise each test restore clears one in a thread's heap, which never returns that memory. */
+#define MOST_KEPT_BYTES  (24u << 20)
 #define LEAST_KEPT_BYTES (1u << 20)
 /* Smaller flushes write the same pages of the tree more often. */
 #define LEAST_FLUSH_BYTES (48U << 20)
