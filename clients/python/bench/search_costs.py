@@ -35,7 +35,7 @@ def fill(hf: Holdfast, prefix: str, count: int, is_compact: bool) -> None:
     for start in range(0, count, len(vectors)):
         with hf.transaction() as tx:
             for i, vector in enumerate(vectors[: count - start], start):
-                tx.items.put(f"{prefix}{i}", {"text": "x" * 150, "v": vector})
+                tx.items.put(f"{prefix}{i}", {"text": "x" * 150, "v": vector, "z": 1})
 
 
 def ask(connection: HTTPConnection, path: str, body: str | None = None) -> bytes:

@@ -7,14 +7,15 @@ rows=('frames of the median answer, of 160' 'frames of the worst answer' 'lag, m
     'time to the first token, median, ms' 'its stages, means: from the question to the handler, ms' 'reading the history, ms'
     'from the model to the follower, ms' 'time to the stored answer, median, ms' 'connections that the worker opened'
     'requests that failed or timed out' 'CPU time per answer: servers, us' 'worker, us' 'followers, us' 'total, us'
-    'peak memory: servers, MiB' 'worker, MiB')
+    'peak memory: servers, MiB' 'worker, MiB' 'reconnections of followers')
 redis_persists=no
 most_python_answers=1000 # Producing the tokens of that many takes a whole Python process.
 
 # measure_answers NAME COUNT SYSTEM ADDRESS STREAM_URLS WORKER_COMMAND...: then stops the servers.
 measure_answers() {
     local file=$work/$1-$2.figures servers=("${pids[@]}" ${redis_pid:+"$redis_pid"} "${replica_pids[@]}")
-    node "$bench/measure.js" "$3" "$4" "$5" "$(IFS=, && echo "${servers[*]}")" "$2" "${@:6}" >>"$file"
+    ARRIVAL_MS=$((1000 * seconds)) HEARTBEAT_MS=$heartbeat_ms \
+        node "$bench/measure.js" "$3" "$4" "$5" "$(IFS=, && echo "${servers[*]}")" "$2" "${@:6}" >>"$file"
     say "$1, $2 answers: $(tail -n 1 "$file")"
     end_nodes KILL 2>/dev/null # Without the shell's reports of killed jobs.
     end_redis
@@ -56,8 +57,8 @@ measure_redis() {
 
 print_answers() {
     local row name ours theirs
-    printf '\n| %s answers at once |%s Holdfast, Node.js | Holdfast, Python | Redis, Node.js | Holdfast / Redis, Node.js |\n' "$1" \
-        "${earlier_client:+ earlier, Node.js | earlier, Python |}"
+    printf '\n| %s answers, asked within %s s |%s Holdfast, Node.js | Holdfast, Python | Redis, Node.js | Holdfast / Redis, Node.js |\n' \
+        "$1" "$seconds" "${earlier_client:+ earlier, Node.js | earlier, Python |}"
     echo "| --- |${earlier_client:+ --- | --- |} --- | --- | --- | --- |"
     for row in "${!rows[@]}"; do
         printf '| %s |' "${rows[row]}"

@@ -2,6 +2,9 @@
 # tools/bench-compare failover
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
+# shellcheck source=/dev/null
+. "$top/tools/compare/modes/failover-pauses.sh"
+
 # What ends the leader: its process (KILL), or, as far as others can see, its machine (STOP).
 declare -A endings=([KILL]='its process is killed' [STOP]='it stands still, as if its machine were gone')
 failover_seconds=2.3 # Of the writer. The leader ends after the first.
@@ -71,12 +74,9 @@ print_failovers() {
     printf '| %s, %s: %s | %s | %.0f | %s |\n' "$1" "$2" "${endings[$3]}" "$(median_and_range "$file" 1)" "$(p90 <"$file")" "$ratios"
 }
 
-run_failover() {
-    local setups=(holdfast/plain holdfast/TLS) ways=() setup way left
-    for way in ${parts//,/ }; do
-        [ -n "${endings[${way^^}]:-}" ] || die "\"failover\" has the parts kill and stop, not \"$way\""
-        ways+=("${way^^}")
-    done
+# compare_failovers SIGNAL...
+compare_failovers() {
+    local setups=(holdfast/plain holdfast/TLS) ways=("$@") setup way left
     [ -z "$earlier" ] || setups=({holdfast,earlier}/plain {holdfast,earlier}/TLS)
     ! $with_etcd || setups+=(etcd/plain)
     "$build/holdfast" tls new "$work/authority.pem" >/dev/null
@@ -85,10 +85,22 @@ run_failover() {
             measure_failovers "${setup%/*}" "${setup#*/}" $((left < kills_per_cluster ? left : kills_per_cluster))
         done
     done
-    describe_machine
     printf '\n| from the leader failure to the next acknowledged write, %s times, ms ' "$kills"
     printf "| median (range) | p90 | holdfast's median and p90, divided by these |\n| --- | --- | --- | --- |\n"
     for way in "${ways[@]}"; do
         for setup in "${setups[@]}"; do print_failovers "${setup%/*}" "${setup#*/}" "$way"; done
     done
+}
+
+run_failover() {
+    local signals=()
+    [[ ,$parts =~ ^(,(kill|stop|clients|browser))+$ ]] || die "--parts $parts is not a list of kill, stop, clients and browser"
+    [[ $parts != *browser* || ${earlier:+set} = "${earlier_client:+set}" ]] ||
+        die 'the part "browser" takes --earlier and --earlier-client together'
+    [[ $parts != *kill* ]] || signals+=(KILL)
+    [[ $parts != *stop* ]] || signals+=(STOP)
+    describe_machine
+    [ ${#signals[@]} -eq 0 ] || compare_failovers "${signals[@]}"
+    [[ $parts != *clients* ]] || compare_client_pauses
+    [[ $parts != *browser* ]] || compare_browser_pauses
 }

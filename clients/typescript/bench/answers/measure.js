@@ -1,7 +1,8 @@
 // One round of "tools/bench-compare answers": starts a worker, asks COUNT questions, and follows their answers.
 // Prints one line with the figures that tools/compare/modes/answers.sh names. Fails if a follower sees a wrong text.
 //
-// usage: node measure.js holdfast|redis ADDRESS STREAM_URLS SERVER_PIDS COUNT WORKER_COMMAND...
+// usage: ARRIVAL_MS=N [HEARTBEAT_MS=N] \
+//        node measure.js holdfast|redis ADDRESS STREAM_URLS SERVER_PIDS COUNT WORKER_COMMAND...
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
@@ -15,13 +16,15 @@ import { TOKEN_MS } from './model.js'
 const TOKENS = 400
 const QUESTION = 'q'.repeat(200)
 // The questions arrive in groups, evenly during this time.
-const ARRIVAL_MS = 1000
+const ARRIVAL_MS = Number(process.env.ARRIVAL_MS)
+const FOLLOW = process.env.HEARTBEAT_MS ? { heartbeat_ms: Number(process.env.HEARTBEAT_MS) } : {}
 const GROUP_SIZE = 25
 const PATIENCE_MS = 300_000
 const CLOCK_TICK_MS = 10 // Of /proc.
 
 const [system, address, streamUrls, serverPids, count, program, ...programArguments] = process.argv.slice(2)
 let failures = 0
+let reconnections = 0
 
 function onError(error) {
   if (failures++ === 0) console.error(`follower: ${error.message}`)
@@ -46,7 +49,7 @@ async function openChats(total) {
   for (let first = 0; first < total; first += GROUP_SIZE) {
     const ids = Array.from({ length: Math.min(GROUP_SIZE, total - first) }, () => browsers[0].newId())
     await application.create(ids)
-    const streams = ids.map((id, i) => browsers[(first + i) % browsers.length].sessions.follow(id))
+    const streams = ids.map((id, i) => browsers[(first + i) % browsers.length].sessions.follow(id, FOLLOW))
     await Promise.all(streams.map((stream) => stream.next()))
     groups.push({ ids, streams })
   }
@@ -61,7 +64,9 @@ async function follow(stream, tokens, lags) {
   let frames = 0
   let first_at
   for await (const frame of stream) {
-    if (frame.type === 'draft' && frame.parts.length > 0) {
+    if (frame.type === 'open') {
+      reconnections++ // openChats() has read the first.
+    } else if (frame.type === 'draft' && frame.parts.length > 0) {
       const time = now()
       first_at ??= time
       frames++
@@ -125,6 +130,7 @@ const figures = [
   counts.failures + failures,
   ...[...cpu, sum(cpu)].map((ms) => 1000 * ms),
   ...memory.slice(0, 2),
+  reconnections,
 ]
 console.log(figures.map(Math.round).join(' '))
 process.exit()

@@ -18,7 +18,9 @@ export const inCheckout = (path) => join(TOP, path)
 export class Example {
   directory = mkdtempSync(join(tmpdir(), 'holdfast-example.'))
 
-  constructor() {
+  /** `tree` is the checkout whose example runs. */
+  constructor(tree = TOP) {
+    this.tree = tree
     process.once('exit', (status) => {
       if (status === 0 && !process.exitCode) rmSync(this.directory, { recursive: true })
       else console.error(`the logs and the data are in ${this.directory}`)
@@ -30,7 +32,7 @@ export class Example {
     const words = [
       '--pdeathsig',
       'TERM',
-      inCheckout('tools/run-example'),
+      join(this.tree, 'tools/run-example'),
       dirname(process.env.HOLDFASTD),
       this.directory,
     ]
@@ -75,7 +77,7 @@ export class Example {
   }
 
   startWorker() {
-    const words = ['--pdeathsig', 'KILL', process.execPath, inCheckout('examples/chat/worker.js')]
+    const words = ['--pdeathsig', 'KILL', process.execPath, join(this.tree, 'examples/chat/worker.js')]
     return spawn('setpriv', words, { env: this.env, stdio: 'ignore' })
   }
 }
