@@ -85,6 +85,7 @@ clients_tests = \
 	clients/typescript/test/full/chat-search.test.js \
 	clients/typescript/test/full/children.test.js \
 	clients/typescript/test/full/copilotkit.test.js \
+	clients/typescript/test/full/example-balancer.test.js \
 	clients/typescript/test/full/example.test.js \
 	clients/typescript/test/full/express-session.test.js \
 	clients/typescript/test/full/failover.test.js \
