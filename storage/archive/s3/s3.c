@@ -107,6 +107,55 @@ static enum status create(struct repository *repository, const char *name,
     return status == STATUS_OK ? status : explain(s3, "create", name, status, error);
 }
 
+/* --- Objects that may not exist --- */
+
+struct search {
+    const char *name;
+    bool is_listed;
+};
+
+/* A name comes before all others that begin with it. */
+static bool compare_first(void *data, const struct repository_object *object)
+{
+    struct search *search = data;
+
+    search->is_listed = strcmp(object->name, search->name) == 0;
+    return false;
+}
+
+/* The response to a HEAD has no body, and therefore no code. */
+static bool is_denied(const struct s3_call *call)
+{
+    return call->answer.status == 403 &&
+           (strcmp(call->method, "HEAD") == 0 || strcmp(call->problem.code, "AccessDenied") == 0);
+}
+
+/* As s3_call_run(), for a GET or HEAD. If a role may list only a prefix, Ceph RGW denies access to
+ * an object that does not exist, so a listing decides. If that fails, the denial stands. */
+static enum status request_object(struct s3 *s3, struct s3_call *call, struct error *error)
+{
+    const struct s3_call request = *call;
+    struct search search = {.name = call->name};
+    struct error why;
+    enum status status = s3_call_run(&s3->service, call, error);
+
+    if (status != STATUS_PERMISSION || !is_denied(call)) {
+        return status;
+    }
+    status = repository_list(&s3->repository, call->name, NULL, compare_first, &search, &why);
+    if (status != STATUS_OK) {
+        return status == STATUS_CANCELED ? error_set(error, status, "%s", why.text)
+                                         : STATUS_PERMISSION;
+    }
+    if (!search.is_listed) {
+        return error_set(error, STATUS_NOT_FOUND, "the object does not exist");
+    }
+    /* It may have been created since the first request. */
+    s3_call_close(call);
+    *call = request;
+    return s3_call_run(&s3->service, call, error);
+}
+
 /* --- Reading --- */
 
 struct reading {
@@ -187,7 +236,7 @@ static enum status read_object(struct repository *repository, const char *name, 
 
     (void)snprintf(range, sizeof range, "bytes=%" PRIu64 "-%" PRIu64, offset,
                    offset + reading.size_bytes - 1);
-    status = s3_call_run(&s3->service, &call, error);
+    status = request_object(s3, &call, error);
     if (status == STATUS_END) {
         status = STATUS_OK; /* The object ends before @offset. */
     } else if (status == STATUS_OK) {
@@ -345,7 +394,7 @@ static enum status find_version(struct s3 *s3, const char *name, char *version, 
                                 struct error *error)
 {
     struct s3_call call = {.method = "HEAD", .name = name, .max_body = MAX_ANSWER};
-    enum status status = s3_call_run(&s3->service, &call, error);
+    enum status status = request_object(s3, &call, error);
 
     version[0] = '\0';
     if (status == STATUS_OK) {

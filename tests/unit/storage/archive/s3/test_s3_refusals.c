@@ -15,6 +15,64 @@
 #include "tests/lib/archive/s3_fixture.h"
 #include "tests/lib/base/patience.h"
 
+static const struct s3_step denied = {S3_SAY, 403, NULL, S3_ERROR("AccessDenied")};
+
+/* --- A server that denies access to missing objects --- */
+
+static void a_denied_object_is_missing_if_it_is_not_listed(void **state)
+{
+    struct s3_fixture *f = *state;
+
+    S3_PLAN(f, denied);
+    assert_int_equal(s3_fixture_get(f, "x"), STATUS_NOT_FOUND);
+    s3_fixture_assert_sent(f, 1, "prefix=some%2Fwhere%2Fx", true);
+
+    assert_int_equal(s3_fixture_put(f, "xy"), STATUS_OK);
+    S3_PLAN(f, denied);
+    assert_int_equal(s3_fixture_get(f, "x"), STATUS_NOT_FOUND);
+}
+
+static void a_denied_object_that_is_listed_is_requested_once_more(void **state)
+{
+    struct s3_fixture *f = *state;
+
+    assert_int_equal(s3_fixture_put(f, "x"), STATUS_OK);
+    S3_PLAN(f, denied);
+    assert_int_equal(s3_fixture_get(f, "x"), STATUS_OK);
+    assert_true(slice_equals_string(buffer_slice(&f->bytes), "content"));
+
+    S3_PLAN(f, denied, {.fault = S3_HONEST}, denied);
+    assert_int_equal(s3_fixture_get(f, "x"), STATUS_PERMISSION);
+    s3_fixture_assert_told(f, "AccessDenied");
+}
+
+static void a_denied_object_is_not_missing_if_the_listing_fails(void **state)
+{
+    struct s3_fixture *f = *state;
+
+    S3_PLAN(f, denied, {S3_SAY, 404, NULL, NULL});
+    assert_int_equal(s3_fixture_get(f, "x"), STATUS_PERMISSION);
+    s3_fixture_assert_told(f, "AccessDenied");
+
+    S3_PLAN(f, denied, {.fault = S3_SILENT});
+    f->cancel_at = 4;
+    assert_int_equal(s3_fixture_get(f, "x"), STATUS_CANCELED);
+}
+
+static void under_object_lock_only_a_missing_object_counts_as_removed(void **state)
+{
+    static const struct s3_step denied_head = {S3_SAY, 403, NULL, NULL};
+    struct s3_fixture *f = *state;
+
+    s3_fixture_open_place(f, "archive", "&object-lock=governance&retain-days=1");
+    S3_PLAN(f, denied_head);
+    assert_int_equal(repository_remove(f->repository, "x", &f->error), STATUS_OK);
+
+    assert_int_equal(s3_fixture_put(f, "x"), STATUS_OK);
+    S3_PLAN(f, denied_head, {.fault = S3_HONEST}, denied_head);
+    assert_int_equal(repository_remove(f->repository, "x", &f->error), STATUS_PERMISSION);
+}
+
 /* --- What does not pass --- */
 
 static void cold_storage_is_a_problem_of_one_object(void **state)
@@ -77,9 +135,10 @@ static void a_clock_that_is_wrong_is_noticed_without_words(void **state)
 
     s3_fixture_open_place(f, "archive", "&object-lock=governance&retain-days=1");
     S3_PLAN(f, {S3_SAY, 403, "Date: Wed, 01 Jan 2020 12:00:00 GMT\r\n", NULL},
-            {S3_SAY, 403, "Date: Wed, 01 Jan 2020 12:00:00 GMT\r\n", NULL});
+            {S3_SAY, 403, "Date: Wed, 01 Jan 2020 12:00:00 GMT\r\n", NULL}, denied);
     assert_int_equal(repository_remove(f->repository, "x", &f->error), STATUS_PERMISSION);
-    assert_int_equal(s3_stub_count(f->stub), 2);
+    assert_int_equal(s3_stub_count(f->stub), 3);
+    s3_fixture_assert_sent(f, 2, "list-type=2", true);
     s3_fixture_assert_sent(f, 1, "HEAD /archive/x", true);
     s3_fixture_assert_sent(f, 1, "\r\nx-amz-date: 20200101T12", true);
 }
@@ -94,15 +153,16 @@ static void wrong_keys_are_told_and_not_tried_again(void **state)
 
     for (size_t i = 0; i < sizeof bodies / sizeof bodies[0]; i++) {
         const struct s3_step step = {S3_SAY, 403, NULL, bodies[i]};
-        const struct s3_step steps[] = {step, step, step, step};
+        const struct s3_step steps[] = {step, step, step, step, step};
+        const size_t n_steps = strcmp(step.body, denied.body) == 0 ? 5 : 4; /* The read lists. */
 
-        s3_stub_plan(f->stub, steps, 4);
+        s3_stub_plan(f->stub, steps, 5);
         assert_int_equal(s3_fixture_put(f, "x"), STATUS_PERMISSION);
         s3_fixture_assert_told(f, "the server returned HTTP status 403, ");
         assert_int_equal(s3_fixture_get(f, "x"), STATUS_PERMISSION);
         assert_int_equal(s3_fixture_count(f, &n), STATUS_PERMISSION);
         assert_int_equal(repository_remove(f->repository, "x", &f->error), STATUS_PERMISSION);
-        assert_int_equal(s3_stub_used(f->stub), 4);
+        assert_int_equal(s3_stub_used(f->stub), n_steps);
     }
 }
 
@@ -332,6 +392,10 @@ static void the_region_is_from_the_url_or_the_environment(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        S3_TEST(a_denied_object_is_missing_if_it_is_not_listed),
+        S3_TEST(a_denied_object_that_is_listed_is_requested_once_more),
+        S3_TEST(a_denied_object_is_not_missing_if_the_listing_fails),
+        S3_TEST(under_object_lock_only_a_missing_object_counts_as_removed),
         S3_TEST(cold_storage_is_a_problem_of_one_object),
         S3_TEST(a_redirect_tells_the_right_place_and_is_not_followed),
         S3_TEST(a_clock_that_is_wrong_is_set_by_the_server),
