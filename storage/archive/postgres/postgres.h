@@ -15,6 +15,7 @@
  *   REVOKE ALL ON DATABASE archive FROM PUBLIC;
  *   GRANT CONNECT ON DATABASE archive TO holdfast;
  *   \c archive
+ *   GRANT holdfast TO CURRENT_USER;
  *   CREATE SCHEMA holdfast AUTHORIZATION holdfast;
  *
  * The tables are made on first use. Where the role that is in use from day to day may not own them,

@@ -161,9 +161,9 @@ static void advise(const struct postgres_connection *connection, const char *rol
 
     if (found == FOUND_NOTHING) {
         (void)error_prefix(error,
-                           "the schema does not exist; an administrator has to run: CREATE SCHEMA "
-                           "\"%s\" AUTHORIZATION %s",
-                           schema, role);
+                           "the schema does not exist; an administrator has to run: GRANT %s TO "
+                           "CURRENT_USER; CREATE SCHEMA \"%s\" AUTHORIZATION %s",
+                           role, schema, role);
     } else if (found == FOUND_EMPTY) {
         (void)error_prefix(error,
                            "the schema has no tables yet; an administrator has to run: GRANT "

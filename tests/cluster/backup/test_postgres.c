@@ -129,7 +129,8 @@ static void a_database_that_is_not_there_is_told(void **state)
 static void who_may_not_make_the_schema_is_told_what_to_run(void **state)
 {
     struct postgres_fixture *f = *state;
-    static const char advice[] = "CREATE SCHEMA \"wanted\" AUTHORIZATION \"daily\"";
+    static const char advice[] =
+        "GRANT \"daily\" TO CURRENT_USER; CREATE SCHEMA \"wanted\" AUTHORIZATION \"daily\"";
     char url[256];
 
     strcpy(f->schema, "wanted");
