@@ -110,6 +110,7 @@ preloads = \
 	tests/lib/faults/die_at_step.so \
 	tests/lib/faults/interpose.so \
 	tests/lib/faults/nosync.so \
+	tests/lib/faults/passing_time.so \
 	tests/lib/faults/silent_resolver.so \
 	tests/lib/faults/worn_keys.so \
 	tests/lib/faults/stall.so
@@ -298,7 +299,9 @@ faults_scripts = \
 	tests/faults/test_encrypted_nodes \
 	tests/faults/test_full_disk \
 	tests/faults/test_small_disk \
+	tests/faults/platform/test_aging \
 	tests/faults/platform/test_damage_matrix \
+	tests/faults/platform/test_high_index \
 	tests/faults/platform/test_idle_clients \
 	tests/faults/platform/test_large_state \
 	tests/faults/platform/test_large_state_postgres \
@@ -414,6 +417,7 @@ release_tests += \
 # These test large amounts, long waits or the benchmarks.
 release_tests += \
 	tests/console/full/scale.test.js \
+	tests/faults/platform/test_high_index \
 	tests/faults/platform/test_memory_limit \
 	tests/faults/test_catch_up \
 	tests/interop/test_bench_answers \

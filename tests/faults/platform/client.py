@@ -34,7 +34,7 @@ class Client:
         return path if path.startswith("/") else self._base + path
 
     def _other_node(self, avoided):
-        return self._routing.choice([node for node in self._nodes if node is not avoided])
+        return self._routing.choice([n for n in self._nodes if n is not avoided] or self._nodes)
 
     async def request(self, method, path, body=None, headers=None, *, expect, node=None):
         """Send a request until the answer is final, and require a status in `expect`.

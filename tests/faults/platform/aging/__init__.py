@@ -1,0 +1,1 @@
+"""The parts of the tests in which a cluster grows old."""
