@@ -340,8 +340,10 @@ interop_scripts = \
 	tests/interop/test_key_rotation.mjs \
 	tests/interop/test_large_state_s3 \
 	tests/interop/test_log_shipper \
+	tests/interop/test_log_shipper_opensearch \
 	tests/interop/test_pages.mjs \
 	tests/interop/test_schemathesis \
+	tests/interop/test_seaweedfs \
 	tests/interop/test_stream_libraries \
 	tests/interop/test_tls_clients \
 	tests/interop/test_traefik
@@ -361,6 +363,7 @@ manual_scripts = \
 	tests/manual/test_manual_cli \
 	tests/manual/test_manual_export \
 	tests/manual/test_manual_postgres \
+	tests/manual/test_manual_postgres_18 \
 	tests/manual/test_manual_prepared \
 	tests/manual/test_manual_security \
 	tests/manual/test_manual_tutorial \
@@ -372,8 +375,10 @@ EXTRA_DIST += tests/manual/commands/conftest.py tests/manual/commands/other-advi
 
 deploy_scripts = \
 	tests/deploy/test_alerts \
+	tests/deploy/test_autoscaler \
 	tests/deploy/test_chart \
 	tests/deploy/test_cluster_maps \
+	tests/deploy/test_dashboard \
 	tests/deploy/test_image \
 	tests/deploy/test_package \
 	tests/deploy/test_package_on_debian_13 \
@@ -405,6 +410,13 @@ release_tests += \
 	tests/deploy/test_tarball \
 	tests/interop/test_large_state_s3 \
 	tests/interop/test_s3
+# These start a real server where other tests have a mock, another version or only a check of the configuration.
+release_tests += \
+	tests/deploy/test_autoscaler \
+	tests/deploy/test_dashboard \
+	tests/interop/test_log_shipper_opensearch \
+	tests/interop/test_seaweedfs \
+	tests/manual/test_manual_postgres_18
 # These repeat another test in a second language, or with other settings.
 release_tests += \
 	clients/python/tests/full/test_langgraph_model.py \
@@ -449,7 +461,7 @@ suite_programs = $(faults_programs) $(interop_programs)
 suite_scripts = $(faults_scripts) $(interop_scripts) $(manual_scripts) $(deploy_scripts)
 EXTRA_PROGRAMS += $(suite_programs)
 CLEANFILES += $(suite_programs)
-EXTRA_DIST += $(suite_scripts) tests/deploy/alerts.yml tests/faults/platform
+EXTRA_DIST += $(suite_scripts) tests/deploy/alerts.yml tests/deploy/pod_metrics.py tests/faults/platform
 
 tests_faults_test_chaos_SOURCES = \
 	tests/faults/test_chaos.c tests/faults/nemesis.h tests/faults/nemesis_bits.c \
