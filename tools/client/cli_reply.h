@@ -1,5 +1,6 @@
 /* Whether a 2xx response is a node's answer to this request. A balancer can send one by itself, and
- * a proxy can change the request. The client libraries have the same rules (clients/README.md). */
+ * a proxy can change the request. The client libraries have the same rules
+ * (docs/internals/clients.md). */
 #ifndef HOLDFAST_TOOLS_CLI_REPLY_H
 #define HOLDFAST_TOOLS_CLI_REPLY_H
 

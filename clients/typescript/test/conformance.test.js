@@ -1,4 +1,4 @@
-// The cases that all client libraries share. clients/README.md describes their form.
+// The cases that all client libraries share. docs/internals/clients.md describes their form.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'

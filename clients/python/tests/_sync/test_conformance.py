@@ -1,5 +1,5 @@
 # Generated from ../_async by scripts/make_sync.py. Do not edit.
-"""The cases that all client libraries share. clients/README.md describes their form."""
+"""The cases that all client libraries share. docs/internals/clients.md describes their form."""
 
 import asyncio
 import dataclasses

@@ -1,4 +1,4 @@
-// The keys and values of the checkpointer's items. docs/langgraph.md describes them.
+// The keys and values of the checkpointer's items. docs/internals/langgraph-layout.md describes them.
 import { hex, utf8 } from '../encoding.js'
 import { safeId } from '../ids.js'
 import { sha256 } from '../sha256.js'
