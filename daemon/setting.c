@@ -100,8 +100,8 @@ static const struct setting settings[] = {
     {"console", SETTING_WORD, FIELD(console), "on", 0, 0, 0, "on|off",
      "serve the web console at /ui/"},
     {"cors-origin", SETTING_TEXT, FIELD(cors_origin), NULL, 0, 0, 0, "ORIGIN,...",
-     "origins whose web pages may call the API (CORS), such as https://app.example.com (*: any "
-     "origin)"},
+     "origins whose web pages may send GET and HEAD requests (CORS), such as "
+     "https://app.example.com (*: any origin)"},
     {"proxies", SETTING_TEXT, FIELD(proxies), NULL, 0, 0, 0, "ADDRESS,...",
      "trusted proxies that terminate TLS, such as 10.0.0.5 or 10.1.0.0/16; tokens from them are "
      "accepted over plain HTTP"},
