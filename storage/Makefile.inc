@@ -33,18 +33,13 @@ libstorage_a_SOURCES = \
 	storage/archive/backup/copy.c storage/archive/backup/copy.h \
 	storage/archive/backup/copy_check.c storage/archive/backup/copy_check.h \
 	storage/archive/backup/delta.c storage/archive/backup/delta.h \
-	storage/archive/backup/forecast.c storage/archive/backup/forecast.h \
 	storage/archive/backup/full.c storage/archive/backup/full.h \
 	storage/archive/backup/full_cursor.c storage/archive/backup/full_cursor.h \
 	storage/archive/backup/manifest.c storage/archive/backup/manifest.h \
 	storage/archive/backup/marks.c storage/archive/backup/marks.h \
 	storage/archive/backup/merge.c storage/archive/backup/merge.h \
 	storage/archive/backup/parent.c storage/archive/backup/parent.h \
-	storage/archive/backup/prune.c storage/archive/backup/prune.h \
 	storage/archive/backup/repository_open.c storage/archive/backup/repository_open.h \
-	storage/archive/backup/retention.c storage/archive/backup/retention.h \
-	storage/archive/backup/retention_delay.c storage/archive/backup/retention_delay.h \
-	storage/archive/backup/unused.c storage/archive/backup/unused.h \
 	storage/archive/feed/chain_reader.c storage/archive/feed/chain_reader.h \
 	storage/archive/feed/feed.c storage/archive/feed/feed.h \
 	storage/archive/feed/feed_private.h storage/archive/feed/feed_source.c \
@@ -82,6 +77,11 @@ libstorage_a_SOURCES = \
 	storage/archive/restore/restore_private.h \
 	storage/archive/restore/restore_replay.c \
 	storage/archive/restore/restore_start.c \
+	storage/archive/retention/forecast.c storage/archive/retention/forecast.h \
+	storage/archive/retention/prune.c storage/archive/retention/prune.h \
+	storage/archive/retention/retention.c storage/archive/retention/retention.h \
+	storage/archive/retention/retention_delay.c storage/archive/retention/retention_delay.h \
+	storage/archive/retention/unused.c storage/archive/retention/unused.h \
 	storage/archive/s3/aws_credentials.c storage/archive/s3/aws_credentials.h \
 	storage/archive/s3/aws_endpoints.c storage/archive/s3/aws_endpoints.h \
 	storage/archive/s3/aws_key.c \

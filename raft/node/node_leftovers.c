@@ -11,7 +11,7 @@
 #include "raft/model/replacement.h"
 #include "raft/node/node_private.h"
 #include "storage/archive/archiver/archive.h"
-#include "storage/archive/backup/unused.h"
+#include "storage/archive/retention/unused.h"
 
 #define TURN_MS        2000U /* A warning also depends on cluster time and on the archivers. */
 #define LOOK_MS        3600000U

@@ -6,7 +6,7 @@
 #include "base/os/clock.h"
 #include "base/text/quantity.h"
 #include "base/text/timestamp.h"
-#include "storage/archive/backup/prune.h"
+#include "storage/archive/retention/prune.h"
 #include "tools/backup/cli_archive.h"
 #include "tools/backup/cli_backup_commands.h"
 

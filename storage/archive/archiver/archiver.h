@@ -10,7 +10,7 @@
 #ifndef HOLDFAST_STORAGE_ARCHIVE_ARCHIVER_H
 #define HOLDFAST_STORAGE_ARCHIVE_ARCHIVER_H
 
-#include "storage/archive/backup/retention.h"
+#include "storage/archive/retention/retention.h"
 #include "storage/machine/journal.h"
 #include "storage/kv/store.h"
 

@@ -10,7 +10,7 @@
 #include "base/core/pace.h"
 #include "storage/archive/archiver/archiver.h"
 #include "storage/archive/archiver/chain_state.h"
-#include "storage/archive/backup/forecast.h"
+#include "storage/archive/retention/forecast.h"
 #include "storage/archive/archiver/job.h"
 #include "storage/archive/backup/merge.h"
 

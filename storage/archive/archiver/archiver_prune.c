@@ -5,7 +5,7 @@
 #include "base/os/clock.h"
 #include "base/os/log.h"
 #include "storage/archive/archiver/archiver_private.h"
-#include "storage/archive/backup/prune.h"
+#include "storage/archive/retention/prune.h"
 
 #define SQUEEZE_MS 10000u
 /* A turn's share; but if checking what has it all took longer, so many are removed at least. */

@@ -6,7 +6,7 @@
 #include "base/core/wire.h"
 #include "base/os/log.h"
 #include "storage/archive/archiver/archiver_private.h"
-#include "storage/archive/backup/prune.h"
+#include "storage/archive/retention/prune.h"
 #include "storage/state/view.h"
 
 static bool on_removed(void *data, const struct removed_member_row *row)

@@ -6,7 +6,7 @@
 #include "base/os/log.h"
 #include "storage/archive/archiver/archiver_private.h"
 #include "storage/archive/backup/marks.h"
-#include "storage/archive/backup/retention_delay.h"
+#include "storage/archive/retention/retention_delay.h"
 
 /* Marks hold whole days. 0: the policy is shorter, and is neither recorded nor delayed. */
 static unsigned setting_days(const struct archiver *archiver)

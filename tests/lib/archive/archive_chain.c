@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "storage/archive/backup/retention.h"
+#include "storage/archive/retention/retention.h"
 
 static void load(struct repository *repository, const char *base, const struct master_keys *keys,
                  struct catalog *catalog)

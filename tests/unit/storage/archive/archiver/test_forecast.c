@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "storage/archive/archiver/archive_warnings.h"
-#include "storage/archive/backup/forecast.h"
+#include "storage/archive/retention/forecast.h"
 
 #define GB  1000000000ull
 #define DAY RETENTION_DAY_MS

@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "storage/archive/backup/manifest.h"
-#include "storage/archive/backup/retention.h"
+#include "storage/archive/retention/retention.h"
 
 #define CLUSTER "01234567-89ab-cdef-0123-456789abcdef"
 #define HOUR_MS (3600ull * 1000)

@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "storage/archive/backup/marks.h"
-#include "storage/archive/backup/prune.h"
+#include "storage/archive/retention/prune.h"
 #include "tests/lib/archive/archive_fixture.h"
 
 #define YEAR_MS (UINT64_C(365) * 24 * 3600 * 1000)

@@ -7,8 +7,8 @@
 #include <cmocka.h>
 
 #include "storage/archive/backup/marks.h"
-#include "storage/archive/backup/prune.h"
-#include "storage/archive/backup/retention_delay.h"
+#include "storage/archive/retention/prune.h"
+#include "storage/archive/retention/retention_delay.h"
 #include "tests/lib/archive/archive_fixture.h"
 
 #define DAY  RETENTION_DAY_MS

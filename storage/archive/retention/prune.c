@@ -1,4 +1,4 @@
-#include "storage/archive/backup/prune.h"
+#include "storage/archive/retention/prune.h"
 
 #include "base/core/check.h"
 #include "storage/archive/backup/chain_walk.h"

@@ -1,4 +1,4 @@
-#include "storage/archive/backup/forecast.h"
+#include "storage/archive/retention/forecast.h"
 
 #define IMPORT_BYTES_PER_MS       50000u
 #define REPLAY_BYTES_PER_MS       6000u

@@ -6,7 +6,7 @@
 #ifndef HOLDFAST_STORAGE_ARCHIVE_RETENTION_DELAY_H
 #define HOLDFAST_STORAGE_ARCHIVE_RETENTION_DELAY_H
 
-#include "storage/archive/backup/retention.h"
+#include "storage/archive/retention/retention.h"
 
 #define RETENTION_DELAY_MS (7 * RETENTION_DAY_MS)
 

@@ -1,11 +1,11 @@
-#include "storage/archive/backup/unused.h"
+#include "storage/archive/retention/unused.h"
 
 #include <stdlib.h>
 #include <sys/stat.h>
 
 #include "base/os/files.h"
 #include "storage/archive/backup/repository_open.h"
-#include "storage/archive/backup/retention.h"
+#include "storage/archive/retention/retention.h"
 
 struct search {
     const struct unused_options *options;

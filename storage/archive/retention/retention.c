@@ -1,4 +1,4 @@
-#include "storage/archive/backup/retention.h"
+#include "storage/archive/retention/retention.h"
 
 #include <stdlib.h>
 

@@ -4,7 +4,7 @@
 #ifndef HOLDFAST_STORAGE_ARCHIVE_PRUNE_H
 #define HOLDFAST_STORAGE_ARCHIVE_PRUNE_H
 
-#include "storage/archive/backup/retention.h"
+#include "storage/archive/retention/retention.h"
 
 struct prune_totals {
     uint64_t removed; /* Objects. */

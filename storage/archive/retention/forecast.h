@@ -3,7 +3,7 @@
 #ifndef HOLDFAST_STORAGE_ARCHIVE_FORECAST_H
 #define HOLDFAST_STORAGE_ARCHIVE_FORECAST_H
 
-#include "storage/archive/backup/retention.h"
+#include "storage/archive/retention/retention.h"
 
 struct forecast_sizes {
     uint64_t full_bytes; /* In the repository. */

@@ -1,4 +1,4 @@
-#include "storage/archive/backup/retention_delay.h"
+#include "storage/archive/retention/retention_delay.h"
 
 /* Never before the newest mark, whose writer may have known a later time. */
 static uint64_t next_mark_ms(const struct catalog *catalog, uint64_t now_ms)
