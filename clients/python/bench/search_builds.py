@@ -31,7 +31,7 @@ def scan_ms(address: str, pid: str, options: dict[str, object], count: int) -> f
 
 
 def main(rounds: str, items: str, *words: str) -> None:
-    n, nodes = int(items), [words[:2], words[2:]]
+    n, nodes = int(items), [(words[0], words[1]), (words[2], words[3])]
     for address, _ in nodes:
         Holdfast(address).request("PUT", BASE[:-1], body={})
         hf = Holdfast(address, namespace="scans")
@@ -39,16 +39,17 @@ def main(rounds: str, items: str, *words: str) -> None:
         fill(hf, "plain/", n // 10, False)
     time.sleep(10)  # A node writes its state file up to 8 s after a change.
     print("\n| CPU time of a search, ms | Holdfast | earlier | ratio |\n| --- | --- | --- | --- |")
-    for count, title, options in [
+    scans: list[tuple[int, str, dict[str, object]]] = [
         (n, "compact vectors", {"prefix": "compact/"}),
         (n // 10, "arrays, rejected by a later member", {"prefix": "plain/", "filter": {"z": 2}}),
-    ]:
+    ]
+    for count, title, options in scans:
         figures = []
         for _ in range(int(rounds)):
             pairs = [[scan_ms(*node, options, count) for node in nodes] for _ in range(REPEATS)]
             ours, theirs = map(median, zip(*pairs, strict=True))
             figures.append((ours, theirs, ours / theirs))
-        cells = map(median_and_range, zip(*figures, strict=True), [1, 1, 2])
+        cells = map(median_and_range, map(list, zip(*figures, strict=True)), [1, 1, 2])
         print(f"| {count} {title} | {' | '.join(cells)} |")
 
 
