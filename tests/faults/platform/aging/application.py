@@ -4,6 +4,8 @@ import asyncio
 import hashlib
 import uuid
 
+from harness import eventually
+
 from .passing import DAY
 
 DAY_MS = DAY * 1000
@@ -81,7 +83,6 @@ async def _deploy(client, n):
     token = {"rights": ["read"], "sha256": [secret], "ttl_ms": 5 * DAY_MS}
     await client.put(f"/v1/tokens/token{n}", token)
     await client.put(f"agents/version{n}", {})
-    await client.put(f"agents/assistant/instances/crashed{n}", {"ttl_ms": 1000})
     schedule = {"cron": "30 2 * * *", "time_zone": "Europe/Berlin"}
     await client.put(f"schedules/nightly{n}", {**schedule, "task": {"agent_id": "assistant"}})
     if n > 0:
@@ -96,6 +97,16 @@ async def _trim_endless_session(client, n):
     await client.delete(f"sessions/endless/events?before_seq={last - 5}")
 
 
+async def _lose_pod(client, n):
+    """This takes a real second, because a jump of the clocks does not end a lease."""
+
+    async def has_expired():
+        return not await client.list("agents/assistant/instances")
+
+    await client.put(f"agents/assistant/instances/crashed{n}", {"ttl_ms": 1000})
+    await eventually(has_expired, "the lease has ended", 0.2)
+
+
 async def work(cluster, n):
     client = cluster.client()
     await asyncio.gather(
@@ -104,3 +115,5 @@ async def work(cluster, n):
         _deploy(client, n),
         _trim_endless_session(client, n),
     )
+    if n % 10 == 0:
+        await _lose_pod(client, n)
