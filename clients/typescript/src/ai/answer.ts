@@ -10,7 +10,7 @@ import { Fail, Release, RunEnded } from '../task-errors.js'
 import { onAbort, within } from '../time.js'
 import { isAutomatic, withAllCallsClosed } from './calls.js'
 import { ANSWER_WRITER } from './durable.js'
-import { Log, isOvertaken, type AnswerPayload, type Entry } from './log.js'
+import { Log, hasParts, isOvertaken, notAMessage, type AnswerPayload, type Entry } from './log.js'
 import { causeIn, exceptionFor, watchModelErrors } from './model-errors.js'
 import { AnswerWriter, isToolResult } from './writer.js'
 
@@ -144,6 +144,9 @@ export function answerWith<Message extends UIMessage = UIMessage>(generate: Gene
     const entries = log.entries()
     if (isOvertaken(task, entries.at(-1)) || (await hasOlderSteps(task, entries.at(-1))))
       return { skipped: 'the chat has changed since this task was created' }
+    // Only `generate` reads the other messages, so their form is up to the application.
+    const malformed = entries.find(({ message }) => message.role === 'assistant' && !hasParts(message))
+    if (malformed) throw new Fail(notAMessage(log.session_id, malformed.seq).message, { retry: false })
     const messages = entries.map(({ message }, i) =>
       i < entries.length - 1 && message.role === 'assistant' ? withAllCallsClosed(message) : message,
     ) as Message[]

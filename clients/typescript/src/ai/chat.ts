@@ -7,7 +7,17 @@ import { MAX_APPENDED, isSame } from '../chat/values.js'
 import { hasEnded } from '../tasks.js'
 import type { Append, NewTask, Session, Task } from '../types.js'
 import { withEndedCallsClosed } from './delta.js'
-import { ANSWER, Log, eventOf, failureOf, incompleteEventOf, isLeftBy, isOvertaken } from './log.js'
+import {
+  ANSWER,
+  Log,
+  eventOf,
+  failureOf,
+  hasParts,
+  incompleteEventOf,
+  isLeftBy,
+  isOvertaken,
+  notAMessage,
+} from './log.js'
 import type { AnswerPayload, ChatState, Entry, TaskState } from './log.js'
 import { StalePage, hasSeenAll, plan, refusalOf } from './plan.js'
 import type { Position, Sending, Situation } from './plan.js'
@@ -59,7 +69,7 @@ function missedResponse(state: ChatTail, last: UIMessage, { seen_seq, target_seq
 /** One user's access to one chat. */
 export class Chat extends OwnedChat<Settings> {
   async load(from_seq?: number): Promise<ChatTail> {
-    const { state, newest } = await this.#snapshot(from_seq)
+    const { state, newest } = await this.#checkedSnapshot(from_seq)
     if (state.task_id !== null || newest?.status !== 'failed') return state
     const task = await this.hf.tasks.get<AnswerPayload>(newest.id) // With its payload.
     return task && !isOvertaken(task, state.entries.at(-1)) ? { ...state, failure: failureOf(newest) } : state
@@ -87,7 +97,7 @@ export class Chat extends OwnedChat<Settings> {
     const fields = await this.settings.task()
 
     return untilUndisturbed(async () => {
-      const snapshot = await this.#snapshot(position.from_seq)
+      const snapshot = await this.#checkedSnapshot(position.from_seq)
       const { state } = snapshot
       const response = missedResponse(state, last, position)
       if (response) return response
@@ -122,6 +132,14 @@ export class Chat extends OwnedChat<Settings> {
       if (state.task_id !== null) return this.cancel(state.task_id)
       return this.hf.sessions.delete(this.id, { if_match: session.revision })
     })
+  }
+
+  /** For loading and sending. A chat that no page can show can still be deleted. */
+  async #checkedSnapshot(from_seq?: number): Promise<Snapshot> {
+    const snapshot = await this.#snapshot(from_seq)
+    const malformed = snapshot.state.entries.find(({ message }) => !hasParts(message))
+    if (malformed) throw notAMessage(this.id, malformed.seq)
+    return snapshot
   }
 
   /** Reads again if the log changes meanwhile, or an answer could be missing from both the tasks and the log. */

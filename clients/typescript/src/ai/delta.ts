@@ -2,7 +2,7 @@
 import type { UIMessage } from 'ai'
 
 import { withDecisionsClosed } from './calls.js'
-import type { ChatState, Entry } from './log.js'
+import { hasParts, type ChatState, type Entry } from './log.js'
 
 /** An entry whose message the page has from an earlier response (`seen`), or has just `sent`. */
 type Reference = Omit<Entry, 'message'> & { message: { id: string }; source: 'seen' | 'sent' }
@@ -25,7 +25,7 @@ export function toDelta(state: ChatState, seen_seq: number, sent: UIMessage[] = 
 /** Closes the decided calls that no task will execute. Their answer ended while no worker had it. */
 export function withEndedCallsClosed(entries: Entry[], task_id: string | null): Entry[] {
   return entries.map((entry, i) =>
-    entry.message.role !== 'assistant' || (task_id !== null && i === entries.length - 1)
+    entry.message.role !== 'assistant' || !hasParts(entry.message) || (task_id !== null && i === entries.length - 1)
       ? entry
       : { ...entry, message: withDecisionsClosed(entry.message) },
   )

@@ -2,6 +2,7 @@
 // If consecutive messages have the same id, they are versions of one message, and the last one counts.
 import type { FinishReason, UIMessage } from 'ai'
 
+import { Refusal } from '../chat/requests.js'
 import type { Client } from '../client.js'
 import { unlessAbsent } from '../errors.js'
 import type { Transaction } from '../transaction.js'
@@ -71,6 +72,18 @@ export function isOvertaken(task: Pick<Task<AnswerPayload>, 'id' | 'created_at' 
   return Date.parse(last.created_at) > Date.parse(task.created_at)
 }
 
+const isTyped = (part: unknown): boolean => typeof (part as { type?: unknown } | null)?.type === 'string'
+
+/** An import or an application can store any JSON as a message. */
+export const hasParts = ({ parts }: Partial<UIMessage>): boolean => Array.isArray(parts) && parts.every(isTyped)
+
+export const notAMessage = (session_id: string, seq: number): Refusal =>
+  new Refusal(
+    422,
+    `event ${seq} of the session "${session_id}" is not a message of the AI SDK: ` +
+      'its data must have "parts", a list of objects with a "type"',
+  )
+
 const isMessage = ({ type }: LogEvent): boolean => type === MESSAGE || type === PARTIAL_MESSAGE
 
 /** The events of a chat, or the last ones. An application may add events of its own types. */
@@ -111,6 +124,7 @@ export class Log {
     const entries: Entry[] = []
     for (const { seq, id, type, created_at, data } of this.events.filter(isMessage)) {
       if (type === PARTIAL_MESSAGE && answering !== null && isLeftBy(answering, id)) continue
+      if (data === null) throw notAMessage(this.session_id, seq)
       const { finish_reason, ...message } = data
       if (message.id !== undefined && entries.at(-1)?.message.id === message.id) entries.pop()
       entries.push({ seq, event_id: id, created_at, message, finish_reason })

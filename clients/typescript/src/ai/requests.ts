@@ -3,14 +3,12 @@ import type { UIMessage } from 'ai'
 
 import * as is from '../arguments.js'
 import { Refusal, integerIn } from '../chat/requests.js'
+import { hasParts } from './log.js'
 import { type Position, type Sending } from './plan.js'
 
-const isTyped = (part: unknown): boolean => typeof (part as { type?: unknown } | null)?.type === 'string'
 const checkMessage = is.rule((value) => {
   const { id, role, parts } = Object(value) as Partial<UIMessage>
-  return (
-    typeof id === 'string' && (role === 'user' || role === 'assistant') && Array.isArray(parts) && parts.every(isTyped)
-  )
+  return typeof id === 'string' && (role === 'user' || role === 'assistant') && hasParts({ parts })
 }, 'a message with an id, parts, and the role "user" or "assistant"')
 
 export const checkMessages: is.Rule = (value, name) => {
