@@ -1,31 +1,18 @@
 // holdfast-client/ai behind Express, and a React page in Chromium.
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
-import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:http'
-import { join } from 'node:path'
 import { test } from 'node:test'
-import { fileURLToPath } from 'node:url'
 
-import { build } from 'esbuild'
 import express from 'express'
 import { answerWith, chatHandler, expressChatHandler } from 'holdfast-client/ai'
 
 import { launchBrowser } from '../../../../tests/console/lib/browser.js'
 import { App, never, photo } from '../lib/ai-app.js'
 import { httpError, overloaded, text } from '../lib/ai-model.js'
-import { Cluster, KEEP_IDLE, PATIENCE_MS, stopServer, until } from '../lib/cluster.js'
-import { PACKAGE, codeOf } from '../lib/project.js'
+import { documentedServer, listen } from '../lib/ai-server.js'
+import { Cluster, PATIENCE_MS, until } from '../lib/cluster.js'
 
 const cluster = await Cluster.start({ size: 1 })
 const hf = cluster.client({ onError() {} })
-
-async function listen(t, listener) {
-  const server = createServer(KEEP_IDLE, listener)
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  t.after(() => stopServer(server))
-  return `http://127.0.0.1:${server.address().port}`
-}
 
 const everything = { type: '*/*', limit: '16mb' }
 
@@ -60,26 +47,6 @@ test("exceptions reach Express's error handler, and chatHandler() names the adap
   assert.match(await (await fetch(`${url}/wrong`)).text(), /expressChatHandler/)
 })
 
-/** The Express application of docs/ai.md, which also serves the React page. */
-async function documentedServer() {
-  const inApp = (name) => join(cluster.directory, 'app', name)
-  mkdirSync(inApp('node_modules'), { recursive: true })
-  symlinkSync(PACKAGE, inApp('node_modules/holdfast-client'))
-  symlinkSync(join(PACKAGE, 'node_modules/express'), inApp('node_modules/express'))
-  for (const code of codeOf(join(PACKAGE, 'docs/ai.md'))) writeFileSync(inApp(code.match(/\w+\.js/)[0]), code)
-  writeFileSync(inApp('package.json'), '{ "type": "module" }')
-  writeFileSync(inApp('login.js'), "export const userOf = () => 'ann'")
-  cpSync(join(PACKAGE, 'test/lib/ai-page.jsx'), inApp('main.jsx'))
-  const alias = Object.fromEntries([
-    ...['ai', '@ai-sdk/react'].map((name) => [name, fileURLToPath(import.meta.resolve(name))]),
-    ...['react', 'react-dom'].map((name) => [name, join(PACKAGE, 'test/ai-versions/node_modules', name)]),
-  ])
-  await build({ entryPoints: [inApp('main.jsx')], bundle: true, jsx: 'automatic', alias, outdir: inApp('public') })
-  writeFileSync(inApp('public/index.html'), '<!doctype html><main></main><script src="main.js"></script>')
-  process.env.HOLDFAST_ENDPOINTS = cluster.endpoints
-  return (await import(inApp('server.js'))).app.use(express.static(inApp('public')))
-}
-
 test('a React page with useChat works in two tabs', async (t) => {
   const app = new App(t, hf)
   const worker = hf.worker(
@@ -87,7 +54,7 @@ test('a React page with useChat works in two tabs', async (t) => {
     answerWith((context) => app.generate(context)),
     { grace_ms: 0 },
   )
-  const url = `${await listen(t, await documentedServer())}/#${app.id}`
+  const url = `${await listen(t, await documentedServer(cluster))}/#${app.id}`
   const browser = await launchBrowser()
   t.after(() => Promise.all([browser.close(), worker.close()]))
   const [first, second] = [await browser.newPage(), await browser.newPage()]

@@ -1,15 +1,12 @@
 // The program of docs/langgraph-postgres.md, with a real PostgreSQL.
 // Needs Node.js 20.
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
-import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 
 import { Cluster } from '../lib/cluster.js'
 import { erase } from '../lib/integrations.js'
 import { all, load, skip, test } from '../lib/langgraph.js'
+import { startPostgres } from '../lib/moving.js'
 import { runPage } from '../lib/page.js'
-import { TOP } from '../lib/project.js'
 
 const { Annotation, Command, DeltaChannel, MessagesAnnotation, START, Send, StateGraph, interrupt } =
   await load('@langchain/langgraph')
@@ -59,12 +56,10 @@ const killAfter = (count) => `
   }`
 
 test('an interrupted and repeated copy has the history, and continues at its interrupt', async (t) => {
-  const server = spawn(join(TOP, 'tests/lib/shell/postgres-on-socket'), { stdio: ['pipe', 'pipe', 'inherit'] })
-  const { value: DATABASE_URL } = await createInterface(server.stdout)[Symbol.asyncIterator]().next()
-  assert.ok(DATABASE_URL, 'PostgreSQL did not start')
+  const { url: DATABASE_URL, stop } = await startPostgres()
   const hf = cluster.client()
   const [source, target] = [PostgresSaver.fromConnString(DATABASE_URL), new HoldfastSaver(hf)]
-  t.after(() => source.end().finally(() => server.stdin.end()))
+  t.after(() => source.end().finally(stop))
   const copy = async (before) =>
     (await runPage('langgraph-postgres', cluster, { before, env: { DATABASE_URL } })).map((line) => line.split(' ')[0])
 
