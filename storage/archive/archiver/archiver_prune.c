@@ -83,15 +83,14 @@ enum status archiver_remove_planned(struct archiver *archiver, const char *base,
 }
 
 static enum status remove_planned(struct archiver *archiver, const struct retention_plan *plan,
-                                  struct error *error)
+                                  struct prune_totals *totals, struct error *error)
 {
-    struct prune_totals totals;
     const enum status status =
-        archiver_remove_planned(archiver, archiver->base, &archiver->catalog, plan, &totals, error);
+        archiver_remove_planned(archiver, archiver->base, &archiver->catalog, plan, totals, error);
 
     archiver_lock(archiver);
-    archiver->status.held = totals.held;
-    archiver->status.damaged = totals.damaged;
+    archiver->status.held = totals->held;
+    archiver->status.damaged = totals->damaged;
     archiver_unlock(archiver);
     return status;
 }
@@ -113,6 +112,7 @@ static enum status prune_to(struct archiver *archiver, uint64_t max_bytes, struc
 {
     struct retention_policy policy;
     struct retention_plan plan;
+    struct prune_totals totals;
     uint64_t before;
     bool has_more;
     enum status status;
@@ -129,10 +129,10 @@ static enum status prune_to(struct archiver *archiver, uint64_t max_bytes, struc
     policy.in_use_index = archiver->jobs.in_use_index;
     policy.has_no_writer = archiver->is_local && archiver->jobs.running == NULL;
     retention_plan(&archiver->catalog, &policy, archiver_time_ms(archiver), &plan);
-    status = remove_planned(archiver, &plan, error);
+    status = remove_planned(archiver, &plan, &totals, error);
     has_more = status == STATUS_END;
     status = has_more ? STATUS_OK : status;
-    if (status == STATUS_OK && (plan.bytes > 0 || plan.n_orphans > 0)) {
+    if (status == STATUS_OK && totals.removed > 0) {
         status = archiver_load_catalog(archiver, error);
         note_pruned(archiver, before);
     }
