@@ -70,7 +70,7 @@ begin_clients_test() {
     max_jobs=${CLUSTER_JOBS:-$((2 * $(nproc)))}
     [[ $max_jobs =~ ^[1-9][0-9]*$ ]] || fail "CLUSTER_JOBS must be a positive number, not \"$max_jobs\""
     begin_test "$1"
-    export HOLDFASTD=$build/holdfastd
+    export HOLDFASTD=$build/holdfastd HOLDFAST_CLOCK_SHIFT=$build/tests/lib/faults/clock_shift.so
     export PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 # The plugins of other tools take longer to load than most files to run.
     select_formats $first_with_clients "$2"
     for format in "${formats[@]}"; do
