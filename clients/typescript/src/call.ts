@@ -33,7 +33,7 @@ export interface Reply<Body = unknown> {
 
 /** For an item whose response lacks a node's headers: another read of that item, whose body identifies a node. */
 interface Fallback {
-  operation: Operation
+  makeOperation: () => Operation
   accept: (body: unknown) => boolean
 }
 
@@ -176,7 +176,8 @@ async function sendWithRetries<Body>(
     return attempts.send(request, { wait_ms, end, gate, onWait: options.onWait })
   }
   // A refusal may come from a gateway that allows only GET, so it never becomes the outcome of the call.
-  const fallBack = async ({ operation, accept }: Fallback, reason: string): Promise<Reply<Body> | undefined> => {
+  const fallBack = async ({ makeOperation, accept }: Fallback, reason: string): Promise<Reply<Body> | undefined> => {
+    const operation = makeOperation()
     const request = requestOf(scope, operation, options)
     const outcome = await send(request)
     const reply = isFailure(outcome) ? undefined : replyOf<Body>(request, barePathOf(cluster, operation), outcome)

@@ -92,7 +92,7 @@ export class Items {
       isMissing = Array.isArray(missing) && missing.includes(key)
       return row !== undefined || isMissing
     }
-    const fallback = { operation: readItems([key]), accept }
+    const fallback = { makeOperation: () => readItems([key]), accept }
     const reply = await unlessAbsent(call<Value>(this.#scope, operation, { ...options, fallback }))
     if (reply === undefined || isMissing) return undefined
     if (row !== undefined) {
