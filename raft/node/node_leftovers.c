@@ -83,8 +83,7 @@ static void look_for_chains(struct leftovers *leftovers, const char *cluster_id,
 
 static uint64_t applied_retention_ms(const struct leftovers *leftovers)
 {
-    const unsigned days = leftovers->node->options.archive_retention_days;
-    uint64_t most_ms = (days == 0 ? RETENTION_DAYS : days) * RETENTION_DAY_MS;
+    uint64_t most_ms = leftovers->node->options.archive_retention_days * RETENTION_DAY_MS;
 
     for (size_t i = 0; i < leftovers->n_archivers; i++) {
         const uint64_t applied_ms = leftovers->archivers[i].retention.applied_ms;

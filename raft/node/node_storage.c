@@ -132,10 +132,7 @@ static enum status open_archive(struct node_storage *storage, struct error *erro
                 .program = storage->options.version,
                 .schedule = {.delta_ms = storage->options.settings->archive_delta_ms,
                              .full_ms = storage->options.settings->archive_full_ms},
-                .retention =
-                    retention_of_days(storage->options.settings->archive_retention_days == 0
-                                          ? RETENTION_DAYS
-                                          : storage->options.settings->archive_retention_days),
+                .retention = retention_of_days(storage->options.settings->archive_retention_days),
                 .restore_target_ms = storage->options.settings->archive_restore_target_ms,
                 .bytes_per_second = storage->options.settings->transfer_rate,
                 .reserve_bytes = reserve_bytes(storage),
