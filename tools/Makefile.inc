@@ -48,6 +48,7 @@ EXTRA_DIST += \
 	tools/compare/lib \
 	tools/compare/modes \
 	tools/compare/regions \
+	tools/compare/report \
 	tools/compare/turns
 
 libtools_a_SOURCES = \

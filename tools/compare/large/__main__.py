@@ -92,6 +92,7 @@ def compare_variants(model: Model, options: argparse.Namespace) -> None:
     say("filling Holdfast")
     node = Holdfast(model, options.size)
     variants = {
+        "no change": node.turns(model),
         "a local archive": node.turns(model, archive="local"),
         "three nodes": node.turns(model, is_cluster=True),
         "random idempotency keys": node.turns(model, "--random-keys"),

@@ -1,0 +1,121 @@
+"""Runs the benchmarks, and keeps the output of those that finish on one machine and commit."""
+
+import json
+import os
+import re
+import shlex
+import signal
+import subprocess
+from pathlib import Path
+
+from . import Failed
+
+COMPARE = "tools/bench-compare"
+RECOVERIES = ("recovery-1", "recovery-2", "recovery-3")
+PARTS = {
+    "memory": f"{COMPARE} memory",
+    "load": f"{COMPARE} load --rounds 5 --seconds 2",
+    "failover": f"{COMPARE} failover --parts kill,stop",
+    "pauses": f"{COMPARE} failover --parts clients",
+    "browser": f"{COMPARE} failover --parts browser --rounds 3",
+    "bursts": f"{COMPARE} answers",
+    "steady": f"{COMPARE} answers --answers 1000 --seconds 8 --parts node,redis",
+    "workers": f"{COMPARE} workers --rounds 5",
+    "steps": f"{COMPARE} steps --rounds 5 --tasks 1000",
+    "search": f"{COMPARE} search --parts stores",
+    "turns": f"{COMPARE} turns --rounds 5",
+    "large": f"{COMPARE} large --parts backup,restore,join,reads,turns,kill",
+    "variants": f"{COMPARE} large --parts variants",
+    "prepared": f"{COMPARE} large --parts prepared --size 8G",
+    **dict.fromkeys(RECOVERIES, "tools/bench-recovery"),
+}
+
+# Results stay valid while only these paths change. None of them is part of what is measured.
+UNMEASURED = ("**/*.md", "**/test/**", "**/tests/**", "tools/compare/**", "clients/*/bench/**")
+
+
+def _printed(*command: str | Path) -> str:
+    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    if result.returncode != 0:
+        raise Failed(f"{shlex.join(map(str, command))} failed: {result.stderr.strip()}")
+    return result.stdout.strip()
+
+
+def _changes_since(top: Path, commit: str) -> list[str]:
+    git = ["git", "-c", "safe.directory=*", "-C", str(top)]  # Root may use another user's clone.
+    paths = [f":(exclude,glob){pattern}" for pattern in UNMEASURED]
+    return _printed(*git, "diff", "--name-only", commit, "--", *paths).splitlines()
+
+
+def built_commit(top: Path, build: Path) -> str:
+    """The clients run from the source, so the build must match it."""
+    found = re.search(r"\+([0-9a-f]+)(\.dirty)?", _printed(build / "holdfastd", "--version"))
+    if not found or found[2] or _changes_since(top, found[1]):
+        raise Failed('the build must match a commit: commit your changes, and run "tools/dev build"')
+    return found[1]
+
+
+def describe_machine(disk: Path) -> str:
+    model = re.search(r"^model name\s*: (.*)", Path("/proc/cpuinfo").read_text(), re.MULTILINE)
+    processor = re.sub(r"\((R|TM)\)", "", model[1]) if model else os.uname().machine
+    memory_gib = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / 2**30
+    file_system = _printed("findmnt", "-no", "FSTYPE", "-T", disk).splitlines()[-1]
+    return (
+        f"{len(os.sched_getaffinity(0))} cores ({processor}), {memory_gib:.0f} GiB of memory, "
+        f"and one disk with {file_system}"
+    )
+
+
+def replace(file: Path, text: str) -> None:
+    temporary = file.with_name(f"{file.name}.new")
+    temporary.write_text(text, encoding="utf-8")
+    temporary.replace(file)
+
+
+class Results:
+    """The directory has a file for each finished part: its command, and then its output."""
+
+    def __init__(self, top: Path, directory: Path, machine: str, commit: str) -> None:
+        self._top, self._directory = top, directory
+        file = directory / "conditions.json"
+        if not any(directory.glob("*.md")):
+            replace(file, json.dumps({"machine": machine, "commit": commit}))
+        conditions = json.loads(file.read_text(encoding="utf-8"))
+        self.machine: str = conditions["machine"]
+        self.commit: str = conditions["commit"]
+        advice = f"to start again, move {directory} away"
+        if self.machine != machine:
+            raise Failed(f"the earlier parts ran on {self.machine}, not on {machine}; {advice}")
+        if changes := _changes_since(top, self.commit):
+            raise Failed(
+                f"the earlier parts measured {self.commit}, and {changes[0]} has changed; {advice}"
+            )
+
+    def output(self, part: str) -> str:
+        """Empty if the part has not finished with its current command."""
+        file = self._directory / f"{part}.md"
+        text = file.read_text(encoding="utf-8") if file.exists() else ""
+        command, _, output = text.partition("\n")
+        return output if command == PARTS[part] else ""
+
+    def missing(self) -> list[str]:
+        return [part for part in PARTS if not self.output(part)]
+
+    def measure(self, part: str, flags: list[str]) -> bool:
+        """An earlier result is replaced only if the benchmark succeeds."""
+        with subprocess.Popen(
+            [*PARTS[part].split(), *flags],
+            cwd=self._top,
+            stdout=subprocess.PIPE,
+            encoding="utf-8",
+            start_new_session=True,
+        ) as benchmark:
+            try:
+                output, _ = benchmark.communicate()
+            except KeyboardInterrupt:
+                os.killpg(benchmark.pid, signal.SIGTERM)
+                benchmark.communicate()  # It stops its servers and removes their data.
+                raise
+        if benchmark.returncode == 0:
+            replace(self._directory / f"{part}.md", f"{PARTS[part]}\n{output}")
+        return benchmark.returncode == 0
