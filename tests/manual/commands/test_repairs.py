@@ -206,6 +206,14 @@ def test_chats_are_migrated_from_postgresql_as_the_manual_says(sh):
     postgres = sh.start(f"{as_nobody}/postgres -D data -F -h $PGHOST -k ''")
     sh.run(f"await pg_isready; createdb app; psql -X app -c {shlex.quote(TABLES)}")
 
+    # As on a disk that becomes full at the end of a line.
+    half = int(sh.run("psql -XAt -f chats.sql -o whole app; head -n 300 whole | wc -c"))
+    limited = f'psql() (trap "" XFSZ; prlimit --fsize={half} psql "$@")'
+    status, output = sh.attempt(f"{limited}\n{commands}")
+    assert status != 0, output
+    assert (sh.directory / "chats.part").stat().st_size == half
+    assert not (sh.directory / "chats.jsonl").exists()
+
     assert "30 sessions, 600 events, 1 item" in sh.run(commands)
     assert sh.run("N=chats api GET items/files/a") == "x" * 500
     assert sh.json("N=chats api GET sessions?sort=updated")["items"][0]["id"] == "1"
