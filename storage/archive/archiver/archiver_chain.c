@@ -92,19 +92,46 @@ static void find_lag_from(const struct archiver *archiver, uint64_t last_index,
                       index == archiver_end_of_chain(archiver) ? archiver->lag.since_ms : 0, lag);
 }
 
-/* A catalog without deltas ends at its newest full. But the writer must continue from where it was,
- * or the steps between two fulls would never be archived. */
+bool archiver_journal_continues(const struct archiver *archiver, uint64_t index)
+{
+    struct buffer steps = BUFFER_EMPTY;
+    const enum status status = journal_read(archiver->options.journal, index, 1, &steps, NULL);
+
+    buffer_close(&steps);
+    return status == STATUS_OK || status == STATUS_END;
+}
+
+/* A journal that ends before @index, as after a state transfer, may never get the next steps. */
+static bool can_start_at(const struct archiver *archiver, uint64_t index)
+{
+    struct journal_statistics journal;
+
+    journal_statistics(archiver->options.journal, &journal);
+    return journal.last_index >= index && archiver_journal_continues(archiver, index);
+}
+
+/* A catalog without deltas ends at its newest full, so the steps between two fulls would never be
+ * archived. Instead, a running writer continues from where it was, and any other node from the
+ * oldest full that its journal continues. */
 static void keep_end(const struct archiver *archiver, struct catalog *loaded)
 {
     const struct catalog *known = &archiver->catalog;
-    const size_t i = catalog_find_full(loaded, known->last_index, UINT64_MAX, UINT64_MAX);
+    const bool is_writing = archiver->known_index != 0;
 
-    if (archiver->known_index != 0 && !archiver->chain.has_gap &&
-        known->n_deltas + loaded->n_deltas + loaded->n_merged == 0 && i < loaded->n_fulls &&
-        loaded->fulls[i].index == known->last_index) {
-        loaded->last_index = known->last_index;
-        loaded->last_revision = known->last_revision;
-        loaded->last_time_ms = known->last_time_ms;
+    if (archiver->chain.has_gap || loaded->n_deltas + loaded->n_merged > 0 ||
+        (is_writing && known->n_deltas > 0)) {
+        return;
+    }
+    for (size_t i = 0; i < loaded->n_fulls && loaded->fulls[i].index < loaded->last_index; i++) {
+        const struct catalog_full *full = &loaded->fulls[i];
+
+        if (full->is_whole &&
+            (is_writing ? full->index == known->last_index : can_start_at(archiver, full->index))) {
+            loaded->last_index = full->index;
+            loaded->last_revision = full->revision;
+            loaded->last_time_ms = full->time_ms;
+            return;
+        }
     }
 }
 

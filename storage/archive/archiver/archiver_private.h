@@ -205,6 +205,8 @@ MUST_USE enum status archiver_link_parent(struct archiver *archiver, struct erro
  * led to it is still to come: it takes part in that only where there is a gap. */
 uint64_t archiver_end_of_chain(const struct archiver *archiver);
 bool archiver_has_full(const struct archiver *archiver);
+/* The journal has the steps after @index, or there are none yet. */
+bool archiver_journal_continues(const struct archiver *archiver, uint64_t index);
 /* What the status says of the catalog. With the lock held. */
 void archiver_count_catalog(struct archiver *archiver);
 MUST_USE enum status archiver_load_catalog(struct archiver *archiver, struct error *error);

@@ -38,22 +38,13 @@ static enum status make_deltas(struct archiver *archiver, bool is_forced, struct
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-static bool journal_continues(struct archiver *archiver, uint64_t index)
-{
-    struct buffer steps = BUFFER_EMPTY;
-    const enum status status = journal_read(archiver->options.journal, index, 1, &steps, NULL);
-
-    buffer_close(&steps);
-    return status == STATUS_OK || status == STATUS_END;
-}
-
 /* Whether the newest full is after the gap, and the journal has the steps that follow it. */
 static bool can_skip_gap(struct archiver *archiver)
 {
     const uint64_t index = archiver->status.last_full.index;
 
     return index > archiver_end_of_chain(archiver) && index >= archiver->catalog.end_damage_index &&
-           journal_continues(archiver, index);
+           archiver_journal_continues(archiver, index);
 }
 
 /* A damaged delta may seem to go beyond the full until another one follows it. So that one begins
@@ -64,7 +55,8 @@ static void skip_gap(struct archiver *archiver)
     uint64_t index = archiver->status.last_full.index;
     struct archiver_lag lag;
 
-    if (damaged_index != 0 && index > damaged_index && journal_continues(archiver, index - 1)) {
+    if (damaged_index != 0 && index > damaged_index &&
+        archiver_journal_continues(archiver, index - 1)) {
         index--;
     }
     archiver_find_lag(archiver, index, 0, &lag);

@@ -297,6 +297,61 @@ static void a_second_full_before_the_first_delta_leaves_no_gap(void **state)
     archive_fixture_check_restore(f, UINT64_MAX, between->time_ms, between);
 }
 
+/* The writer leaves two fulls and no delta, and takes no last turn. */
+static void crash_after_second_full(struct archive_fixture *f)
+{
+    open_other(f, true);
+    make_later_full(f);
+    is_ending = true;
+    archiver_close(f->other);
+    f->other = NULL;
+    is_paused = is_ending = false;
+}
+
+static void a_restarted_writer_archives_the_steps_between_two_fulls(void **state)
+{
+    struct archive_fixture *f = *state;
+    const struct archive_fixture_point *between = &f->points[f->n_points + 50];
+
+    crash_after_second_full(f);
+    open_other(f, true);
+    f->other->options.schedule.delta_ms = 0;
+    assert_int_equal(take_turn(f).made_deltas, 1);
+    archive_fixture_check_restore(f, UINT64_MAX, between->time_ms, between);
+}
+
+static void the_next_writer_keeps_and_archives_the_steps_between_two_fulls(void **state)
+{
+    struct archive_fixture *f = *state;
+    const struct archive_fixture_point *between = &f->points[f->n_points + 50];
+    const uint64_t first_index = f->state->index;
+
+    crash_after_second_full(f);
+    open_other(f, false);
+    assert_in_range(archiver_needs_after(f->other), 0, first_index);
+    is_other_chosen = true;
+    f->other->options.schedule.delta_ms = 0;
+    assert_int_equal(take_turn(f).losses, 0);
+    archive_fixture_check_restore(f, UINT64_MAX, between->time_ms, between);
+}
+
+static void a_writer_without_those_steps_continues_after_the_second_full(void **state)
+{
+    struct archive_fixture *f = *state;
+
+    crash_after_second_full(f);
+    journal_close(f->journal);
+    scratch_remove(f->journal_path);
+    archive_fixture_open_journal(f);
+    f->options.journal = f->journal;
+    open_other(f, true);
+    assert_int_equal(take_turn(f).index, f->state->index);
+    archive_fixture_go_on(f, 2);
+    f->other->options.schedule.delta_ms = 0;
+    assert_int_equal(finish_job(f).made_fulls, 0);
+    archive_fixture_check_latest(f);
+}
+
 static void backups_that_only_wait_for_a_test_restore_are_reported(void **state)
 {
     const struct names_verification verification = {.when_ms = 1};
@@ -331,6 +386,9 @@ int main(void)
         TEST(a_writer_archives_what_waits_before_it_hands_over),
         TEST(a_new_member_continues_after_the_last_turn_of_the_writer),
         TEST(a_second_full_before_the_first_delta_leaves_no_gap),
+        TEST(a_restarted_writer_archives_the_steps_between_two_fulls),
+        TEST(the_next_writer_keeps_and_archives_the_steps_between_two_fulls),
+        TEST(a_writer_without_those_steps_continues_after_the_second_full),
         TEST(backups_that_only_wait_for_a_test_restore_are_reported),
     };
 
