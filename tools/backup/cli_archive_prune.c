@@ -18,14 +18,18 @@ struct pruned {
     uint64_t now_ms;
     bool is_done; /* Else it is only told. */
     json_t *chains;
-    struct parent *parents; /* Of the chains that have no verified full backup yet. */
+    /* Of the chains that have no verified full backup yet. A damaged one has only a cluster_id. */
+    struct parent *parents;
     size_t n_parents;
+    uint64_t newest_ms; /* The last point of any chain in the repository. */
     /* Of chains, with --abandoned. */
     size_t n_expired;
     size_t n_staying; /* Wholly or in part. */
 };
 
 /* --- What goes --- */
+
+static const struct catalog nothing; /* Takes the place of a chain that stays as it is. */
 
 struct counts {
     uint64_t fulls;
@@ -76,20 +80,42 @@ static void print_chain(struct cli *cli, const char *base, const struct counts *
     }
 }
 
-static enum status collect_parent(struct cli *cli, struct repository *repository, const char *base,
-                                  const struct catalog *catalog, void *data)
+static enum status survey_chain(struct cli *cli, struct repository *repository, const char *base,
+                                const struct catalog *catalog, void *data)
 {
     struct pruned *pruned = data;
+    const uint64_t last_ms = retention_last_time_ms(catalog);
+    struct parent damaged = {.old_index = 0};
 
     (void)cli;
     (void)repository;
-    (void)base;
-    if (catalog->has_parent && catalog_newest_verified(catalog) == catalog->n_fulls) {
+    pruned->newest_ms = last_ms > pruned->newest_ms ? last_ms : pruned->newest_ms;
+    if ((catalog->has_parent || catalog->has_damaged_parent) &&
+        catalog_newest_verified(catalog) == catalog->n_fulls) {
+        memcpy(damaged.cluster_id, base, NAMES_CLUSTER_BYTES);
         pruned->parents =
             memory_resize(pruned->parents, (pruned->n_parents + 1) * sizeof *pruned->parents);
-        pruned->parents[pruned->n_parents++] = catalog->parent;
+        pruned->parents[pruned->n_parents++] = catalog->has_parent ? catalog->parent : damaged;
     }
     return STATUS_OK;
+}
+
+/* A damaged parent may refer to any point of any other cluster. If true, @detail says so. */
+static bool may_be_needed(const struct pruned *pruned, const char *base, struct buffer *detail)
+{
+    for (size_t i = 0; i < pruned->n_parents; i++) {
+        const struct parent *parent = &pruned->parents[i];
+
+        if (parent->old_base[0] == '\0' &&
+            strncmp(parent->cluster_id, base, NAMES_CLUSTER_BYTES) != 0) {
+            buffer_append_format(detail,
+                                 "cluster %s may have been restored from it: that cluster has an "
+                                 "unreadable PARENT object, and no verified full backup here",
+                                 parent->cluster_id);
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Keeps the backups from which another cluster was restored. */
@@ -144,48 +170,6 @@ static enum status carry_out(struct cli *cli, struct repository *repository, con
     return status;
 }
 
-static enum status prune_chain(struct cli *cli, struct repository *repository, const char *base,
-                               const struct catalog *catalog, void *data)
-{
-    struct pruned *pruned = data;
-    const struct retention_policy policy = policy_of(pruned, base, catalog);
-    struct retention_plan plan;
-    enum status status;
-
-    retention_plan(catalog, &policy, pruned->now_ms, &plan);
-    status = carry_out(cli, repository, base, catalog, &plan, pruned);
-    retention_plan_close(&plan);
-    return status;
-}
-
-/* --- Whole chains --- */
-
-/* A word for why the whole chain stays, with a sentence in @detail; NULL: it may be removed. */
-static const char *find_obstacle(const struct pruned *pruned, const char *base,
-                                 const struct catalog *catalog, struct buffer *detail)
-{
-    const enum retention_age age = retention_age_of(catalog, &pruned->policy, pruned->now_ms);
-
-    if (age == RETENTION_YOUNG) {
-        buffer_append_string(detail, "its last point is within --retention plus one day");
-        return "young";
-    }
-    if (age == RETENTION_DAMAGED) {
-        buffer_append_format(detail, "its age is unknown, because %s",
-                             catalog->n_damaged > 0 ? catalog->damage : catalog->end_damage);
-        return "damaged";
-    }
-    for (size_t i = 0; i < pruned->n_parents; i++) {
-        if (strcmp(pruned->parents[i].old_base, base) == 0) {
-            buffer_append_format(
-                detail, "cluster %s was restored from it, and has no verified full backup here",
-                pruned->parents[i].cluster_id);
-            return "needed";
-        }
-    }
-    return NULL;
-}
-
 /* Completes the chain's entry in the output. */
 static void print_end(struct cli *cli, const struct pruned *pruned, uint64_t last_ms,
                       const char *kept, struct slice detail)
@@ -206,10 +190,73 @@ static void print_end(struct cli *cli, const struct pruned *pruned, uint64_t las
     }
 }
 
+static enum status prune_chain(struct cli *cli, struct repository *repository, const char *base,
+                               const struct catalog *catalog, void *data)
+{
+    struct pruned *pruned = data;
+    const struct retention_policy policy = policy_of(pruned, base, catalog);
+    struct buffer detail = BUFFER_EMPTY;
+    const bool is_kept = may_be_needed(pruned, base, &detail);
+    const struct catalog *prunable = is_kept ? &nothing : catalog;
+    struct retention_plan plan;
+    enum status status;
+
+    retention_plan(prunable, &policy, pruned->now_ms, &plan);
+    status = carry_out(cli, repository, base, prunable, &plan, pruned);
+    if (status == STATUS_OK && is_kept) {
+        print_end(cli, pruned, retention_last_time_ms(catalog), "needed", buffer_slice(&detail));
+    }
+    retention_plan_close(&plan);
+    buffer_close(&detail);
+    return status;
+}
+
+/* --- Whole chains --- */
+
+/* A word for why the whole chain stays, with a sentence in @detail; NULL: it may be removed. */
+static const char *find_obstacle(const struct pruned *pruned, const char *base,
+                                 const struct catalog *catalog, struct buffer *detail)
+{
+    const enum retention_age age = retention_age_of(catalog, &pruned->policy, pruned->now_ms);
+
+    if (age == RETENTION_YOUNG) {
+        buffer_append_string(detail, "its last point is within --retention plus one day");
+        return "young";
+    }
+    if (age == RETENTION_DAMAGED) {
+        buffer_append_format(detail, "its age is unknown, because %s",
+                             catalog->damage[0] != '\0' ? catalog->damage : catalog->end_damage);
+        return "damaged";
+    }
+    for (size_t i = 0; i < pruned->n_parents; i++) {
+        if (strcmp(pruned->parents[i].old_base, base) == 0) {
+            buffer_append_format(
+                detail, "cluster %s was restored from it, and has no verified full backup here",
+                pruned->parents[i].cluster_id);
+            return "needed";
+        }
+    }
+    return may_be_needed(pruned, base, detail) ? "needed" : NULL;
+}
+
+/* Only a later backup of another chain can confirm the clock. Without one, a running cluster and a
+ * clock that is far ahead look the same as a former repository, which must remain removable. */
+static void print_clock(struct cli *cli, const struct pruned *pruned, const struct catalog *catalog)
+{
+    char time[TIMESTAMP_BYTES];
+
+    if (!cli->options->as_json &&
+        retention_age_of(catalog, &pruned->policy, pruned->newest_ms) == RETENTION_YOUNG) {
+        timestamp_format(pruned->now_ms, time);
+        buffer_append_format(
+            &cli->out, "  only this machine's clock shows that they have expired; it reads %s\n",
+            time);
+    }
+}
+
 static enum status prune_abandoned(struct cli *cli, struct repository *repository, const char *base,
                                    const struct catalog *catalog, void *data)
 {
-    static const struct catalog nothing;
     struct pruned *pruned = data;
     struct buffer detail = BUFFER_EMPTY;
     const char *kept = find_obstacle(pruned, base, catalog, &detail);
@@ -227,6 +274,9 @@ static enum status prune_abandoned(struct cli *cli, struct repository *repositor
     }
     if (status == STATUS_OK) {
         print_end(cli, pruned, retention_last_time_ms(catalog), kept, buffer_slice(&detail));
+    }
+    if (status == STATUS_OK && expired == catalog) {
+        print_clock(cli, pruned, catalog);
     }
     retention_plan_close(&plan);
     buffer_close(&detail);
@@ -289,7 +339,7 @@ static enum cli_exit prune_all(struct cli *cli, const struct cli_archive *archiv
     }
     pruned->chains = json_array();
     all.options.cluster_id = NULL;
-    code = cli_archive_each_chain(cli, repository, &all, collect_parent, pruned);
+    code = cli_archive_each_chain(cli, repository, &all, survey_chain, pruned);
     if (code == CLI_OK) {
         code = cli_archive_each_chain(cli, repository, archive,
                                       is_abandoned ? prune_abandoned : prune_chain, pruned);

@@ -258,6 +258,7 @@ static enum status read_parent(struct catalog *catalog, struct repository *repos
     const enum status status = parent_read(repository, base, &catalog->parent, error);
 
     catalog->has_parent = status == STATUS_OK;
+    catalog->has_damaged_parent = chain_walk_skips(status);
     if (chain_walk_skips(status) && catalog->n_fulls == 0) {
         memcpy(catalog->damage, error->text, sizeof catalog->damage);
     }

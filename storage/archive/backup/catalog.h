@@ -65,6 +65,7 @@ struct catalog {
     struct names_retention *retentions; /* By time. */
     size_t n_retentions;
     bool has_parent;
+    bool has_damaged_parent; /* PARENT is listed, but unusable; has_parent is false then. */
     struct parent parent;
     /* Up to where the deltas go, without what is damaged at the end; without any, the newest full,
      * or else the parent. Zeros: there is nothing. */

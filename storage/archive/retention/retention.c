@@ -217,6 +217,9 @@ enum retention_age retention_age_of(const struct catalog *catalog,
     if (now_ms < newest_ms || now_ms - newest_ms < kept_ms) {
         return RETENTION_YOUNG;
     }
+    if (catalog->has_damaged_parent && catalog->n_fulls == 0 && newest_ms == 0) {
+        return RETENTION_DAMAGED;
+    }
     return catalog->n_damaged > 0 || catalog->end_damage[0] != '\0' ? RETENTION_DAMAGED
                                                                     : RETENTION_EXPIRED;
 }
@@ -224,7 +227,7 @@ enum retention_age retention_age_of(const struct catalog *catalog,
 void retention_plan_all(const struct catalog *catalog, struct retention_plan *plan)
 {
     open_plan(catalog, plan);
-    plan->drops_parent = catalog->has_parent;
+    plan->drops_parent = catalog->has_parent || catalog->has_damaged_parent;
     plan->n_orphans = catalog->n_orphans;
     plan->n_retentions = catalog->n_retentions;
     drop_up_to(catalog, UINT64_MAX, plan);

@@ -18,6 +18,7 @@
 #include <jansson.h>
 
 #include "base/os/files.h"
+#include "base/text/quantity.h"
 #include "storage/archive/backup/full.h"
 #include "storage/archive/backup/marks.h"
 #include "tests/lib/api/cli_fixture.h"
@@ -292,6 +293,68 @@ static void a_parent_is_kept_until_its_child_is_verified(void **state)
         assert_int_equal(abandon(f, parent.cluster_id), i == 0 ? CLI_OK : CLI_NOT_FOUND);
     }
     archive_fixture_check_restore(archive, UINT64_MAX, archive->points[30].time_ms, &archive->points[30]);
+}
+
+static void a_damaged_parent_keeps_the_chains_of_all_other_clusters(void **state)
+{
+    static const char old[] = "00000000-0000-4000-8000-000000000001";
+    struct fixture *f = *state;
+    struct archive_fixture *archive = f->archive;
+    struct parent parent = {.cluster_id = "00000000-0000-4000-8000-000000000002",
+                            .old_index = archive->state->index,
+                            .index = archive->state->index + 1};
+    char base[NAMES_BASE_BYTES];
+    char name[NAMES_BYTES];
+
+    make_old_full(f, old, 1000, name);
+    make_old_full(f, old, 2000, name);
+    names_base(old, 0, parent.old_base);
+    names_base(parent.cluster_id, 0, base);
+    assert_int_equal(
+        parent_create(archive->repository, base, &parent, archive->work_path, &archive->error),
+        STATUS_OK);
+    names_parent(base, name);
+    archive_harm(archive->repository, name, HARM_HEADER);
+    assert_int_equal(abandon(f, old), CLI_CONFLICT);
+    assert_non_null(strstr(output(f), "PARENT"));
+    assert_int_equal(abandon(f, parent.cluster_id), CLI_CONFLICT); /* Nothing else has a time. */
+    assert_non_null(strstr(output(f), name));
+
+    make_old_full(f, parent.cluster_id, 3000, name);
+    assert_int_equal(run(f, "prune", archive->url, "--cluster", old, "--yes", NULL), CLI_OK);
+    assert_non_null(strstr(output(f), "were removed: 0 full"));
+    assert_non_null(strstr(output(f), parent.cluster_id));
+    assert_int_equal(run(f, "prune", archive->url, "--cluster", old, "-ojson", NULL), CLI_OK);
+    assert_non_null(strstr(output(f), "\"needed\""));
+
+    assert_int_equal(abandon(f, parent.cluster_id), CLI_OK);
+    assert_int_equal(abandon(f, old), CLI_OK);
+    assert_non_null(strstr(output(f), "were removed: 2 full"));
+}
+
+static void an_age_that_only_the_clock_shows_is_reported(void **state)
+{
+    struct fixture *f = *state;
+    struct archive_fixture *archive = f->archive;
+    const uint64_t expiry_ms = archive->points[archive->n_points - 1].time_ms + 2 * QUANTITY_DAY;
+    char base[NAMES_BASE_BYTES];
+
+    for (unsigned i = 0; i < 2; i++) {
+        struct parent later = {.cluster_id = "00000000-0000-4000-8000-000000000002",
+                               .old_index = 1,
+                               .index = 2,
+                               .time_ms = expiry_ms - 1 + i};
+
+        names_base("00000000-0000-4000-8000-000000000001", 0, later.old_base);
+        names_base(later.cluster_id, i, base);
+        assert_int_equal(
+            parent_create(archive->repository, base, &later, archive->work_path, &archive->error),
+            STATUS_OK);
+        assert_int_equal(run(f, "prune", archive->url, "--abandoned", "--cluster",
+                             archive->cluster_id, "--retention=1", NULL),
+                         CLI_OK);
+        assert_int_equal(strstr(output(f), "only this machine's clock") != NULL, i == 0);
+    }
 }
 
 static void an_abandoned_chain_stays_if_it_is_young_damaged_or_pinned(void **state)
@@ -608,6 +671,8 @@ int main(void)
         TEST(verify_reports_damage_that_a_restore_avoids),
         TEST(the_list_shows_gaps),
         TEST(a_parent_is_kept_until_its_child_is_verified),
+        TEST(a_damaged_parent_keeps_the_chains_of_all_other_clusters),
+        TEST(an_age_that_only_the_clock_shows_is_reported),
         TEST(an_abandoned_chain_stays_if_it_is_young_damaged_or_pinned),
         TEST(a_copy_leaves_out_damaged_objects),
         TEST(a_copy_says_what_it_could_not_check),
