@@ -45,6 +45,9 @@ void archiver_note_retention(struct archiver *archiver)
     const uint64_t now_ms = archiver_time_ms(archiver);
     const uint64_t prune_ms = archiver->options.schedule.prune_ms;
     const struct retention_delay delay = delay_at(archiver, now_ms);
+    /* When a delay has ended, its backups stay until the next pruning. */
+    const uint64_t kept_ms =
+        delay_at(archiver, now_ms > prune_ms ? now_ms - prune_ms : 0).days * RETENTION_DAY_MS;
     const size_t n = catalog->n_retentions;
     struct archiver_retention *shown = &archiver->status.retention;
 
@@ -54,15 +57,15 @@ void archiver_note_retention(struct archiver *archiver)
                  "{retention_days}%u days, and {applied_days}%u days still apply",
                  archiver->status.url, setting_days(archiver), delay.days);
     }
-    /* When a delay has ended, its backups stay until the next pruning. */
-    archiver->marks.kept_ms =
-        delay_at(archiver, now_ms > prune_ms ? now_ms - prune_ms : 0).days * RETENTION_DAY_MS;
     archiver_lock(archiver);
     shown->applied_ms = at_least_days(archiver->options.retention.deltas_ms, delay.days);
     shown->until_ms = delay.until_ms;
     shown->marked_ms = n == 0 ? 0 : catalog->retentions[n - 1].days * RETENTION_DAY_MS;
     memcpy(shown->cluster_id, archiver->cluster_id, sizeof shown->cluster_id);
-    archiver_count_catalog(archiver);
+    if (kept_ms != archiver->marks.kept_ms) {
+        archiver->marks.kept_ms = kept_ms;
+        archiver_count_catalog(archiver);
+    }
     archiver_unlock(archiver);
 }
 
