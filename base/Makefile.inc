@@ -62,6 +62,7 @@ libbase_a_SOURCES = \
 	base/text/hex.c base/text/hex.h \
 	base/text/percent.c base/text/percent.h \
 	base/text/quantity.c base/text/quantity.h \
+	base/text/shell.c base/text/shell.h \
 	base/text/suggestion.c base/text/suggestion.h \
 	base/text/timestamp.c base/text/timestamp.h \
 	base/text/utf8.c base/text/utf8.h \

@@ -7,6 +7,7 @@
 #include "base/os/job_warning.h"
 #include "base/os/log.h"
 #include "base/os/thread.h"
+#include "base/text/shell.h"
 #include "base/text/timestamp.h"
 #include "raft/model/replacement.h"
 #include "raft/node/node_private.h"
@@ -95,6 +96,7 @@ static uint64_t applied_retention_ms(const struct leftovers *leftovers)
 
 static void append_advice(const struct leftovers *leftovers, struct buffer *text)
 {
+    struct buffer url = BUFFER_EMPTY;
     bool is_verified = false;
 
     for (size_t i = 0; i < leftovers->n_archivers; i++) {
@@ -110,12 +112,13 @@ static void append_advice(const struct leftovers *leftovers, struct buffer *text
                                    "once you no longer need them");
         return;
     }
-    buffer_append_string(text, "once you no longer need them, run holdfast archive prune 'file://");
-    for (const char *at = leftovers->directory; *at != '\0'; at++) {
-        buffer_append_slice(text, *at == '\'' ? slice_of_string("'\\''") : slice_of(at, 1));
-    }
+    buffer_append_string(text, "once you no longer need them, run holdfast archive prune ");
+    buffer_append_format(&url, "file://%s", leftovers->directory);
+    buffer_append_byte(&url, '\0');
+    shell_append_word(text, (const char *)url.data);
+    buffer_close(&url);
     buffer_append_format(
-        text, "' --cluster %.*s --retention %llu --abandoned%s", (int)NAMES_CLUSTER_BYTES,
+        text, " --cluster %.*s --retention %llu --abandoned%s", (int)NAMES_CLUSTER_BYTES,
         leftovers->chain.base, applied_retention_ms(leftovers) / RETENTION_DAY_MS,
         leftovers->node->options.archive_key_file == NULL ? "" : " --archive-key-file FILE");
 }

@@ -6,12 +6,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/os/clock.h"
 #include "base/core/memory.h"
 #include "base/net/address.h"
 #include "base/net/authority_file.h"
+#include "base/os/clock.h"
 #include "base/os/files.h"
 #include "base/text/hex.h"
+#include "base/text/shell.h"
 #include "raft/recovery/offline.h"
 #include "storage/kv/scrub/scrub.h"
 #include "tools/backup/apart.h"
@@ -101,7 +102,7 @@ static void append_flag(struct buffer *out, const char *flag, const char *value)
 {
     if (value != NULL && value[0] != '\0') {
         buffer_append_format(out, " %s ", flag);
-        text_append_word(out, value);
+        shell_append_word(out, value);
     }
 }
 
@@ -219,7 +220,7 @@ static void append_authority(struct buffer *out, const char *directory,
     struct buffer word = BUFFER_EMPTY;
 
     if (!cli_offline_has_authority(directory)) {
-        text_append_word(&word, path);
+        shell_append_word(&word, path);
         buffer_append_string(
             out,
             is_for_loopback(made->identity.members[0].peer_address)

@@ -85,23 +85,3 @@ void text_time(uint64_t ms, char text[TEXT_TIME_BYTES])
         timestamp_format(ms, text);
     }
 }
-
-void text_append_word(struct buffer *out, const char *text)
-{
-    static const char harmless[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-                                   "-_./:,=@%+";
-
-    if (text[0] != '\0' && strspn(text, harmless) == strlen(text)) {
-        buffer_append_string(out, text);
-        return;
-    }
-    buffer_append_byte(out, '\'');
-    for (; *text != '\0'; text++) {
-        if (*text == '\'') {
-            buffer_append_string(out, "'\\''");
-        } else {
-            buffer_append_byte(out, (uint8_t)*text);
-        }
-    }
-    buffer_append_byte(out, '\'');
-}

@@ -28,7 +28,4 @@ struct slice text_cut(struct slice text, size_t columns);
 #define TEXT_TIME_BYTES TIMESTAMP_BYTES
 void text_time(uint64_t ms, char text[TEXT_TIME_BYTES]);
 
-/* Append @text as one word of a shell's command line. */
-void text_append_word(struct buffer *out, const char *text);
-
 #endif

@@ -7,6 +7,7 @@
 
 #include "base/net/authority_file.h"
 #include "base/os/files.h"
+#include "base/text/shell.h"
 #include "tools/cli/cli_run.h"
 #include "tools/commands/cli_catalog.h"
 
@@ -15,7 +16,7 @@ static void say(struct cli *cli, const char *path, const char *text)
 {
     struct buffer word = BUFFER_EMPTY;
 
-    text_append_word(&word, path);
+    shell_append_word(&word, path);
     text_append_escaped(&cli->out, buffer_slice(&word), TEXT_LINE);
     buffer_append_string(&cli->out, text);
     buffer_close(&word);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/text/quantity.h"
+#include "base/text/shell.h"
 #include "base/text/timestamp.h"
 
 #define MINUTE_MS (60 * QUANTITY_SECOND)
@@ -112,6 +113,7 @@ static bool find_exposed(const struct archiver_status *statuses, size_t n, char 
 static bool find_lowered(const struct archiver_status *statuses, size_t n, char *text)
 {
     const struct archiver_status *found = NULL;
+    struct buffer word = BUFFER_EMPTY;
     char date[TIMESTAMP_BYTES];
     unsigned long long days;
 
@@ -125,13 +127,15 @@ static bool find_lowered(const struct archiver_status *statuses, size_t n, char 
     }
     days = found->forecast.retention_target_ms / RETENTION_DAY_MS;
     timestamp_format(found->retention.until_ms, date);
+    shell_append_word(&word, found->url);
     (void)snprintf(text, ARCHIVE_WARNING_BYTES,
                    "--archive-retention was lowered from %llu to %llu days, so older backups in %s "
                    "may be deleted from %s: correct the setting, or to delete them now, run "
-                   "holdfast archive prune '%s' --cluster %s --retention %llu%s --yes",
+                   "holdfast archive prune %.*s --cluster %s --retention %llu%s --yes",
                    found->retention.applied_ms / RETENTION_DAY_MS, days, found->url, date,
-                   found->url, found->retention.cluster_id, days,
+                   (int)word.size, (const char *)word.data, found->retention.cluster_id, days,
                    found->is_encrypted ? " --archive-key-file FILE" : "");
+    buffer_close(&word);
     return true;
 }
 

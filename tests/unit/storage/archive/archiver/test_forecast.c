@@ -134,6 +134,14 @@ static void each_warning_begins_one_past_its_target(void **state)
     assert_false(warns(ARCHIVE_WARNING_RESTORE, statuses, ""));
 }
 
+static void the_advised_command_quotes_the_url(void **state)
+{
+    const struct archiver_status statuses[2] = {{.url = "file:///ann's", .retention.until_ms = 1}};
+
+    (void)state;
+    assert_true(warns(ARCHIVE_WARNING_LOWERED, statuses, "prune 'file:///ann'\\''s' --cluster"));
+}
+
 #define TEST(name) cmocka_unit_test(name)
 
 int main(void)
@@ -144,6 +152,7 @@ int main(void)
         TEST(a_tiny_test_restore_is_not_extrapolated),
         TEST(retention_is_forecast_on_the_first_day),
         TEST(each_warning_begins_one_past_its_target),
+        TEST(the_advised_command_quotes_the_url),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
