@@ -21,9 +21,11 @@ from .model import (
 )
 from .postgres_server import PostgresServer, program
 from .programs import Failed, command_line, run
+from .table import say
 from .turns import Round, steady_rounds
 
 TURNS = Path(__file__).resolve().parent.parent / "turns"
+CONNECTING_S = 30  # The time of pgbench includes connecting, which can take all of a shorter load.
 TEXTS = 1024
 READ_CACHED = "SELECT left(words, 256) FROM texts WHERE number = 1"
 READ_HISTORY = r"""\set s random(0, :sessions - 1)
@@ -116,7 +118,11 @@ class Postgres:
         latencies_ms = [int(line.split()[2]) / 1000 for line in log.read_text().splitlines()]
         log.unlink()
         if not latencies_ms:
-            raise Failed(f"pgbench completed no transaction of {path.name}: increase --seconds")
+            problem = f"pgbench completed no transaction of {path.name} in {seconds} s"
+            if seconds >= CONNECTING_S:
+                raise Failed(problem)
+            say(f"{problem}; repeating it for twice as long")
+            return self._load(name, script, 2 * seconds, *flags)
         return Load.of(latencies_ms, float(report.partition("tps = ")[2].split()[0]))
 
     def backup(self) -> Job:
