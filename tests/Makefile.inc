@@ -151,7 +151,8 @@ unit_tests += \
 	tests/unit/formats/test_golden_tasks \
 	tests/unit/formats/test_released_interface \
 	tests/unit/lib/test_linearizability
-EXTRA_DIST += tests/golden tests/released
+unit_scripts += tests/unit/tools/test_bench_all
+EXTRA_DIST += tests/golden tests/released tests/unit/tools/bench_outputs
 
 # --- "tools/dev test": each feature once ------------------------------------------------------------
 

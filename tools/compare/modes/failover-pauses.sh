@@ -61,6 +61,7 @@ compare_browser_pauses() {
     for program in chromium haproxy openssl; do
         command -v $program >/dev/null || die "$program is missing (apt-get install $program)"
     done
+    [ -d "$top/node_modules/playwright-core" ] || die 'Playwright is missing (tools/dev setup --full=clients)'
     install_client "$top/examples/chat"
     if [ -n "$earlier" ]; then
         mkdir "$work/tree"

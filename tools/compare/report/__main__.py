@@ -8,7 +8,7 @@ import sys
 import time
 from pathlib import Path
 
-from . import Failed
+from . import Failed, pages, tables
 from .parts import PARTS, Results, built_commit, describe_machine
 
 TOP = Path(__file__).resolve().parents[3]
@@ -52,6 +52,9 @@ def main() -> None:
         raise Failed(f"these parts failed, so no page was written: {','.join(failed)}")
     if missing := results.missing():
         say(f"the pages will be written when these parts are measured: {','.join(missing)}")
+        return
+    pages.write(TOP, tables.blocks(results))
+    say(f"wrote {', '.join(pages.PAGES)}; check that the text around the tables still holds")
 
 
 signal.signal(signal.SIGTERM, signal.default_int_handler)

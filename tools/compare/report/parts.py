@@ -51,7 +51,9 @@ def built_commit(top: Path, build: Path) -> str:
     """The clients run from the source, so the build must match it."""
     found = re.search(r"\+([0-9a-f]+)(\.dirty)?", _printed(build / "holdfastd", "--version"))
     if not found or found[2] or _changes_since(top, found[1]):
-        raise Failed('the build must match a commit: commit your changes, and run "tools/dev build"')
+        raise Failed(
+            'the build must match a commit: commit your changes, and run "tools/dev build"'
+        )
     return found[1]
 
 

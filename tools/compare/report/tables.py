@@ -1,0 +1,355 @@
+"""The tables of the manual. Each function yields the header and the rows of the one it names."""
+
+import statistics
+from collections.abc import Callable, Iterator, Sequence
+
+from .output import Output, figure
+from .parts import PARTS, RECOVERIES, Results
+
+Rows = Iterator[Sequence[str]]
+_tables: dict[Callable[..., Rows], tuple[str, ...]] = {}
+
+ETCD = r"etcd \d+\.\d+\.\d+"
+POSTGRES = r"PostgreSQL \d+"
+BOTH = ("Holdfast", "PostgreSQL")
+NODE, PYTHON, REDIS = "Holdfast, Node.js", "Holdfast, Python", "Redis, Node.js"
+LOADS = (
+    "put, 1 client",
+    "put, 64 clients",
+    "put, 1000 clients",
+    "linearizable get, 64 clients",
+    "stale get, 64 clients",
+)
+ENDINGS = {
+    "killed": "its process is killed",
+    "frozen": "it stands still, as if its machine were gone",
+}
+
+
+def from_parts(*parts: str) -> Callable[[Callable[..., Rows]], None]:
+    """Registers a table. Its function receives the outputs of these parts."""
+    return lambda function: _tables.update({function: parts})
+
+
+def blocks(results: Results) -> dict[str, str]:
+    """The Markdown for each marker."""
+    outputs = {part: Output(part, results.output(part)) for part in PARTS}
+    texts = {"machine": f"Commit `{results.commit}` was measured on {results.machine}."}
+    for function, parts in _tables.items():
+        header, *rows = function(*(outputs[part] for part in parts))
+        lines = (f"| {' | '.join(row)} |" for row in [header, ["---"] * len(header), *rows])
+        texts[function.__name__] = "\n".join(lines).replace("|  |", "| |")
+    return texts
+
+
+def _answer_runs(bursts: Output, steady: Output) -> Iterator[tuple[str, str, Output]]:
+    for title, table, systems in (
+        ("200, burst", bursts.table("200 "), (NODE, PYTHON, REDIS)),
+        ("1000, steady", steady, (NODE, REDIS)),
+        ("1000, burst", bursts.table("1000 "), (NODE, PYTHON, REDIS)),
+        ("5000, burst", bursts.table("5000 "), (NODE, REDIS)),
+    ):
+        yield from ((title if system == NODE else "", system, table) for system in systems)
+
+
+def _failover(output: Output, setup: str, ending: str) -> str:
+    return output.cell(f"{setup}: {ENDINGS[ending]}", "median (range)")
+
+
+def _pause_row(role: str, ending: str, client: str) -> str:
+    return f"{role}: {ENDINGS[ending]} | {client}"
+
+
+def _large_systems(output: Output) -> tuple[str, str]:
+    return "Holdfast", output.find(rf"{POSTGRES}\.\d+")
+
+
+def _summary(values: list[float], places: int) -> str:
+    return figure([statistics.median(values), min(values), max(values)], places)
+
+
+# --- README.md ------------------------------------------------------------------------------------
+
+
+@from_parts("turns", "large", "steps", "workers", "steady", "bursts", "failover", "pauses")
+def overview(*outputs: Output) -> Rows:
+    turns, large, steps, workers, steady, bursts, failover, pauses = outputs
+    yield "", "Holdfast", "compared with"
+    ours, theirs = (turns.cell(system, "turns/s") for system in BOTH)
+    yield "chat turns per second", ours, f"PostgreSQL: {theirs}"
+    for title, row in (
+        ("the same, one node on a cloud disk", "512 MiB: turns/s"),
+        ("a full backup of that node, s", "full backup"),
+    ):
+        ours, theirs = (large.cell(row, system) for system in _large_systems(large))
+        yield title, ours, f"PostgreSQL: {theirs}"
+    ours, theirs = (steps.cell(system, "64 tasks") for system in ("Holdfast", "DBOS"))
+    yield "durable steps per second", ours, f"DBOS: {theirs}"
+    ours, theirs = (
+        workers.cell(row, "tasks per second") for row in ("Holdfast", "the same, with batching")
+    )
+    yield "tasks per second", ours, f"Graphile Worker with batching: {theirs}"
+    for title, table, system in (
+        ("first token of 1000 answers streamed from Node.js, asked within 8 s, ms", steady, NODE),
+        ("the same in a burst of 1 s, ms", bursts.table("1000 "), NODE),
+        ("the same burst from Python, ms", bursts.table("1000 "), PYTHON),
+        ("a burst of 5000 from Node.js, ms", bursts.table("5000 "), NODE),
+    ):
+        ours, theirs = (table.cell("time to the first token", name) for name in (system, REDIS))
+        yield title, ours, f"Redis: {theirs}" if system == NODE else ""
+    for ending in ENDINGS:
+        ours, theirs = (_failover(failover, f"{x}, plain", ending) for x in ("holdfast", "etcd"))
+        yield f"failover after a {ending} process, ms", ours, f"{failover.find(ETCD)}: {theirs}"
+        pause = pauses.cell(_pause_row("leader", ending, "TypeScript"), "tokens")
+        yield "pause of the tokens that it was streaming with heartbeats, ms", pause, ""
+
+
+# --- docs/performance.md --------------------------------------------------------------------------
+
+
+@from_parts("bursts", "steady")
+def answers(bursts: Output, steady: Output) -> Rows:
+    costs = "CPU time per answer, all processes, ms", "servers' peak memory, MiB"
+    yield "answers", "system", "first token, ms", "lag, ms", *costs
+    for title, system, table in _answer_runs(bursts, steady):
+        times = (table.cell(row, system) for row in ("time to the first token", "lag, median"))
+        cpu = table.cell("total, us", system, 1, 1000)
+        yield title, system, *times, cpu, table.cell("peak memory: servers", system)
+
+
+@from_parts("turns")
+def turns(output: Output) -> Rows:
+    title = f"64 clients, {output.cell('Holdfast', 'events before')} events already stored"
+    yield title, "Holdfast", f"{output.find(POSTGRES)} with a synchronous standby"
+    for title, column, places, divisor in (
+        ("turns per second", "turns/s", 0, 1),
+        ("p99 of a turn, ms", "p99", 0, 1),
+        ("the servers' CPU time per turn, ms", "CPU time of the servers", 2, 1000),
+        ("written to disk per turn and copy, KB", "written", 1, 1),
+        ("stored in the first minutes per turn and copy, KB", "kept", 2, 1),
+    ):
+        yield title, *(output.cell(system, column, places, divisor) for system in BOTH)
+
+
+@from_parts("large")
+def large(output: Output) -> Rows:
+    systems = _large_systems(output)
+
+    def row(title: str, name: str, places: int = 0) -> tuple[str, ...]:
+        return title, *(output.cell(name, system, places) for system in systems)
+
+    yield "memory", "three rounds", *(f"{x}, {output.cell('state', x, 1)} GB" for x in systems)
+    for title, size in ("4 GiB", "4096 MiB"), ("512 MiB", "512 MiB"):
+        yield title, *row("chat turns per second, 64 clients", f"{size}: turns/s")
+        yield "", *row("p99 of a turn, ms", f"{size}: turn, p99")
+        yield "", *row("disk requests per turn", f"{size}: disk requests", 1)
+        start = output.cell(f"{size}: start after SIGKILL", "Holdfast", 1)
+        yield "", "start after SIGKILL under full load, s", start, ""
+    for job in "full backup, s", "restore, s", "new member, s":
+        yield "", *row(job, job, 1)
+    yield "", *row("uncached histories read per second", "cold histories/s")
+    yield "", *row("p99 of a cached read beside them, ms", "cached read beside them, p99")
+
+
+@from_parts("variants")
+def variants(output: Output) -> Rows:
+    yield (
+        "Holdfast with 512 MiB, three rounds",
+        "turns per second",
+        "disk requests per turn and node",
+    )
+    for row in (
+        "no change",
+        "three nodes",
+        "a local archive",
+        "random idempotency keys",
+        "tasks retained for a day",
+    ):
+        requests = output.cell(row, "disk requests per turn", 1)
+        yield row, output.cell(row, "turns/s, 64 clients"), requests
+
+
+@from_parts("workers")
+def tasks(output: Output) -> Rows:
+    delay = "from creation to start: median, p99"
+    yield "one Node.js process, concurrency 64", "tasks per second", delay
+    for title, row in (
+        ("Holdfast", "Holdfast"),
+        ("with a [prefetch](workers.md#throughput) of 192", "the same, with a prefetch of 192"),
+        ("without prefetch, and each task also writes an item", "the same, without prefetch"),
+        (output.find(r"Graphile Worker [^|]*standby"), "Graphile Worker"),
+        ("with batching", "the same, with batching"),
+        (output.find(r"BullMQ \S+ one Redis \d+") + " that syncs each write", "BullMQ"),
+    ):
+        delays = output.cell(row, "from creating to starting: median", 1), output.cell(row, "p99")
+        yield title, output.cell(row, "tasks per second"), f"{', '.join(delays)} ms"
+
+
+@from_parts("steps")
+def steps(output: Output) -> Rows:
+    columns = "1 task", "64 tasks"
+    yield "steps per second", *columns
+    for row in "Holdfast", "DBOS", "Restate":
+        yield output.text(row, "steps per second"), *(output.cell(row, x) for x in columns)
+
+
+@from_parts("search")
+def search(output: Output) -> Rows:
+    columns = [(system, column) for column in ("CPU, ms", "latency, ms") for system in BOTH]
+    yield "memories", *map(": ".join, columns), "recall of the ten nearest"
+    for count in 100, 1000, 10_000:
+        for kind in "", ", filtered":
+            cells = (output.cell(f"{count}{kind} | {system}", x, 1) for system, x in columns)
+            recalls = (output.numbers(f"{count}{kind} | {system}", "recall")[0] for system in BOTH)
+            yield figure([count]) + kind, *cells, " and ".join(f"{x:.2f}" for x in recalls)
+
+
+@from_parts("load")
+def requests(output: Output) -> Rows:
+    yield "requests per second", "Holdfast", f"{output.find(ETCD)}, three nodes"
+    for row in LOADS:
+        yield row, *(output.cell(row, f"{system}, requests/s") for system in ("Holdfast", "etcd"))
+
+
+@from_parts("failover")
+def failover(output: Output) -> Rows:
+    times = output.find(r"\d+ times")
+    yield (
+        f"until the next acknowledged write, {times}, ms",
+        "Holdfast",
+        "with TLS",
+        output.find(ETCD),
+    )
+    for title, ending in (
+        ("the leader's process is killed", "killed"),
+        ("it is frozen, as if its machine had failed", "frozen"),
+    ):
+        setups = "holdfast, plain", "holdfast, TLS", "etcd, plain"
+        yield title, *(_failover(output, setup, ending) for setup in setups)
+
+
+def _pauses(output: Output, role: str) -> Rows:
+    columns = "calls", "tasks", "tokens"
+    yield "longest pause if the client's node fails, ms", "client", *columns
+    for ending in ENDINGS:
+        for title, client in (f"{ending} {role}", "TypeScript"), ("", "Python"):
+            row = _pause_row(role, ending, client)
+            yield title, client, *(output.cell(row, column) for column in columns)
+
+
+@from_parts("pauses", "browser")
+def pauses(clients: Output, browser: Output) -> Rows:
+    yield from _pauses(clients, "leader")
+    for role in "leader", "follower":
+        row = f"holdfast, {role}"
+        title = f"frozen {role}, {browser.cell(row, 'freezes')} times"
+        pause = figure([1000 * seconds for seconds in browser.numbers(row, "longest pause, s")])
+        yield title, "the chat example in Chromium, behind HAProxy", "", "", pause
+
+
+@from_parts(*RECOVERIES)
+def recovery(*runs: Output) -> Rows:
+    def summary(row: str, column: str, places: int) -> str:
+        if {run.text(row, column) for run in runs} == {"-"}:
+            return "not interrupted"
+        return _summary([run.numbers(row, column)[0] for run in runs], places)
+
+    def loss(row: str) -> str:
+        cells = [run.text(row, "lost") for run in runs]  # Such as "12 writes of 0.7 s".
+        seconds = [0 if cell == "nothing" else float(cell.split()[-2]) for cell in cells]
+        return "none" if {*cells} == {"nothing"} else _summary(seconds, 1)
+
+    times = "writes resume after, s", "fully recovered after, s"
+    yield "a cluster with 1 GB of items, three runs", *times, "seconds of writes lost"
+    for row, remedy in (
+        (
+            "a node is lost with its disk, and",
+            "[an empty one replaces it](members.md#replace-a-node)",
+        ),
+        (
+            "a region is lost, and a",
+            "[standby](restore.md#recover-from-a-lost-majority) takes over",
+        ),
+        (
+            "a region is lost, and the",
+            "[archive is restored](restore.md#restore-onto-new-machines)",
+        ),
+        ("100 items were", "[changed by mistake](restore.md#wrong-data), and are copied back"),
+    ):
+        resumed = summary(row, "clients write again after", 1)
+        yield f"{row} {remedy}", resumed, summary(row, "fully recovered after", 0), loss(row)
+
+
+@from_parts("prepared")
+def prepared(output: Output) -> Rows:
+    sizes = "an eighth", "full size"
+    yield "three rounds", *(f"a state of {output.cell('state', size, 1)} GB" for size in sizes)
+    for row in "turns to replay", "whole restore, s", "finishing a prepared restore, s":
+        yield row, *(output.cell(row, size) for size in sizes)
+
+
+@from_parts("memory", "large")
+def memory(idle: Output, large: Output) -> Rows:
+    yield "memory, without the page cache and socket buffers", "MiB"
+    for title, row in ("each of three idle nodes", "holdfast"), ("the same for etcd", "etcd"):
+        yield title, _summary([*map(float, idle.text(row, "RssAnon of each, MB").split())], 1)
+    for title, size in (
+        ("a node at its highest rate of chat turns, with a limit of 512 MiB", 512),
+        ("the same with 4 GiB", 4096),
+    ):
+        yield title, large.cell(f"{size} MiB: peak anonymous memory", "Holdfast")
+
+
+# --- docs/internals/benchmarks.md -----------------------------------------------------------------
+
+
+@from_parts()
+def parts() -> Rows:
+    yield "part", "command"
+    for command in dict.fromkeys(PARTS.values()):
+        yield ", ".join(f"`{part}`" for part in PARTS if PARTS[part] == command), f"`{command}`"
+
+
+@from_parts("bursts", "steady")
+def stages(bursts: Output, steady: Output) -> Rows:
+    rows = {
+        "from the question to the handler": "its stages",
+        "reading the history": "reading the history",
+        "from the model to the follower": "from the model",
+        "the worker's connections": "connections that",
+        "failed requests": "requests that failed",
+    }
+    yield "answers", "system", *rows
+    for title, system, table in _answer_runs(bursts, steady):
+        yield title, system, *(table.cell(row, system) for row in rows.values())
+
+
+@from_parts("pauses")
+def follower_pauses(output: Output) -> Rows:
+    return _pauses(output, "follower")
+
+
+@from_parts("load")
+def floor(output: Output) -> Rows:
+    costs = "Holdfast", "etcd", "the three nodes"
+    titles = "CPU time per request, us: Holdfast's three nodes", "etcd", "the floor"
+    yield "load", "the floor, per second", *titles
+    for row in LOADS:
+        yield row, *(output.cell(row, column) for column in ("requests/s", *costs))
+
+
+@from_parts("large")
+def large_costs(output: Output) -> Rows:
+    systems = _large_systems(output)
+    yield "chat turns", *systems
+    for cost in "reads per turn", "written per turn, KiB":
+        for row in f"512 MiB: {cost}", f"4096 MiB: {cost}":
+            yield row, *(output.cell(row, system, 1) for system in systems)
+
+
+@from_parts("prepared")
+def prepared_costs(output: Output) -> Rows:
+    sizes = "an eighth", "full size"
+    yield "finishing the restore", *(f"{output.cell('state', size, 1)} GB" for size in sizes)
+    for cost in "reads", "writes", "written MB", "peak anonymous memory, MiB":
+        yield cost, *(output.cell(f"its {cost}", size) for size in sizes)
