@@ -148,7 +148,7 @@ def large(output: Output) -> Rows:
     for job in "full backup, s", "restore, s", "new member, s":
         yield "", *row(job, job, 1)
     yield "", *row("uncached histories read per second", "cold histories/s")
-    yield "", *row("p99 of a cached read beside them, ms", "cached read beside them, p99")
+    yield "", *row("p99 of a cached read beside them, ms", "cached read beside them, p99", 1)
 
 
 @from_parts("variants")
