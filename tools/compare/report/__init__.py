@@ -3,7 +3,3 @@
 `parts` runs the benchmarks and keeps what they print, `output` reads that, `tables` chooses the
 figures, and `pages` puts them between the markers of the pages.
 """
-
-
-class Failed(Exception):
-    """The message is for the user."""

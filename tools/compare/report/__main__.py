@@ -5,17 +5,15 @@ import fcntl
 import os
 import signal
 import sys
-import time
 from pathlib import Path
 
-from . import Failed, pages, tables
+from large.programs import Failed
+from large.table import say
+
+from . import pages, tables
 from .parts import PARTS, Results, built_commit, describe_machine
 
 TOP = Path(__file__).resolve().parents[3]
-
-
-def say(progress: str) -> None:
-    print(time.strftime("%H:%M:%S"), progress, file=sys.stderr)
 
 
 def parse_arguments() -> argparse.Namespace:

@@ -2,7 +2,7 @@
 
 import re
 
-from . import Failed
+from large.programs import Failed
 
 _NUMBER = r"-?\d+(?:\.\d+)?"
 _FIGURE = re.compile(rf"({_NUMBER})(?: \(({_NUMBER}) to ({_NUMBER})\))?")

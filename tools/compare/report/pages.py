@@ -3,7 +3,8 @@
 import re
 from pathlib import Path
 
-from . import Failed
+from large.programs import Failed
+
 from .parts import replace
 
 PAGES = ("README.md", "docs/performance.md", "docs/internals/benchmarks.md")

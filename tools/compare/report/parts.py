@@ -8,7 +8,7 @@ import signal
 import subprocess
 from pathlib import Path
 
-from . import Failed
+from large.programs import Failed
 
 COMPARE = "tools/bench-compare"
 RECOVERIES = ("recovery-1", "recovery-2", "recovery-3")
