@@ -275,8 +275,7 @@ static void the_directory_of_another_cluster_does_not_join(void **state)
     f->passed = true;
 }
 
-/* It would go on to confirm what is gone when it ends. */
-/* The node writes both soon after the level has risen, which could make the removal fail. */
+/* The node writes both soon after the level has risen. */
 static bool has_files_of_level_5(void *data)
 {
     const struct cluster_node *node = data;
@@ -285,13 +284,22 @@ static bool has_files_of_level_5(void *data)
                        node->data_directory);
 }
 
+/* An attempt fails if the node creates a file in a directory that was already listed. */
+static bool try_to_remove_data(void *data)
+{
+    const struct cluster_node *node = data;
+
+    return remove_tree(node->data_directory);
+}
+
+/* It would go on to confirm what is gone when it ends. */
 static void a_node_whose_data_is_removed_ends(void **state)
 {
     struct fixture *f = *state;
     struct cluster_node *node = start_alone(f);
 
     assert_true(await_condition(has_files_of_level_5, node));
-    assert_true(remove_tree(node->data_directory));
+    assert_true(await_condition(try_to_remove_data, node));
     assert_ends(node, 3);
     expect_log_soon(node, "was removed while this node was running");
     f->passed = true;
