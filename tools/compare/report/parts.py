@@ -3,12 +3,11 @@
 import json
 import os
 import re
-import shlex
 import signal
 import subprocess
 from pathlib import Path
 
-from large.programs import Failed
+from large.programs import Failed, run
 
 COMPARE = "tools/bench-compare"
 RECOVERIES = ("recovery-1", "recovery-2", "recovery-3")
@@ -34,22 +33,15 @@ PARTS = {
 UNMEASURED = ("**/*.md", "**/test/**", "**/tests/**", "tools/compare/**", "clients/*/bench/**")
 
 
-def _printed(*command: str | Path) -> str:
-    result = subprocess.run(command, capture_output=True, text=True, check=False)
-    if result.returncode != 0:
-        raise Failed(f"{shlex.join(map(str, command))} failed: {result.stderr.strip()}")
-    return result.stdout.strip()
-
-
 def _changes_since(top: Path, commit: str) -> list[str]:
     git = ["git", "-c", "safe.directory=*", "-C", str(top)]  # Root may use another user's clone.
     paths = [f":(exclude,glob){pattern}" for pattern in UNMEASURED]
-    return _printed(*git, "diff", "--name-only", commit, "--", *paths).splitlines()
+    return run([*git, "diff", "--name-only", commit, "--", *paths]).splitlines()
 
 
 def built_commit(top: Path, build: Path) -> str:
     """The clients run from the source, so the build must match it."""
-    found = re.search(r"\+([0-9a-f]+)(\.dirty)?", _printed(build / "holdfastd", "--version"))
+    found = re.search(r"\+([0-9a-f]+)(\.dirty)?", run([build / "holdfastd", "--version"]))
     if not found or found[2] or _changes_since(top, found[1]):
         raise Failed(
             'the build must match a commit: commit your changes, and run "tools/dev build"'
@@ -61,7 +53,7 @@ def describe_machine(disk: Path) -> str:
     model = re.search(r"^model name\s*: (.*)", Path("/proc/cpuinfo").read_text(), re.MULTILINE)
     processor = re.sub(r"\((R|TM)\)", "", model[1]) if model else os.uname().machine
     memory_gib = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / 2**30
-    file_system = _printed("findmnt", "-no", "FSTYPE", "-T", disk).splitlines()[-1]
+    file_system = run(["findmnt", "-no", "FSTYPE", "-T", disk]).split()[-1]
     return (
         f"{len(os.sched_getaffinity(0))} cores ({processor}), {memory_gib:.0f} GiB of memory, "
         f"and one disk with {file_system}"

@@ -294,7 +294,7 @@ def memory(idle: Output, large: Output) -> Rows:
     for title, row in ("each of three idle nodes", "holdfast"), ("the same for etcd", "etcd"):
         yield title, _summary([*map(float, idle.text(row, "RssAnon of each, MB").split())], 1)
     for title, size in (
-        ("a node at its highest rate of chat turns, with a limit of 512 MiB", 512),
+        ("a node at its highest rate of chat turns, limited to 512 MiB, three rounds", 512),
         ("the same with 4 GiB", 4096),
     ):
         yield title, large.cell(f"{size} MiB: peak anonymous memory", "Holdfast")
