@@ -60,6 +60,9 @@ void roster_hear(struct roster *roster, uint64_t id, const struct frame_status *
     if (peer == NULL) {
         return;
     }
+    if (!peer->was_heard || peer->status.needs_state || status->needs_state) {
+        peer->unsettled_ms = now_ms;
+    }
     peer->was_heard = true;
     peer->heard_ms = now_ms;
     peer->contact_ms = now_ms;

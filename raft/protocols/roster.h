@@ -39,6 +39,8 @@ struct roster_peer {
     struct clock_low clock;
     struct round_trip round_trip;
     struct journal_need journal_need;
+    /* Until when it may have lacked its state, as far as this node has heard; 0: not heard. */
+    uint64_t unsettled_ms;
     uint64_t needed_state_ms; /* When it last said that it needs state; 0: never. */
     bool state_differs;       /* The log says so. */
     bool is_in_doubt;         /* These three as in struct member_trouble (condition.h). */

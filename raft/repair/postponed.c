@@ -10,10 +10,11 @@ static bool is_well(const struct roster *roster, const struct roster_peer *peer,
            !peer->is_in_doubt;
 }
 
-/* After it has restarted with a new state, a member may find that it needs a newer one. */
-static bool needed_state_lately(const struct roster_peer *peer, uint64_t now_ms)
+/* After it has restarted with a new state, a member may find that it needs a newer one. The
+ * time that its restart takes does not count, nor does the time before this node's own restart. */
+static bool is_settling(const struct roster_peer *peer, uint64_t now_ms)
 {
-    return peer->needed_state_ms != 0 && now_ms - peer->needed_state_ms < POSTPONED_SETTLE_MS;
+    return peer->unsettled_ms != 0 && now_ms - peer->unsettled_ms < POSTPONED_SETTLE_MS;
 }
 
 /* The leader checks the voters too, but its answer may be old when it arrives. */
@@ -31,7 +32,7 @@ enum postponed_step postponed_next(const struct roster *roster, uint64_t now_ms)
     for (unsigned i = 0; i < roster->n_peers; i++) {
         const struct roster_peer *peer = &roster->peers[i];
 
-        if (needed_state_lately(peer, now_ms)) {
+        if (is_settling(peer, now_ms)) {
             return POSTPONED_WAIT;
         }
         if (is_well(roster, peer, now_ms)) {

@@ -5,7 +5,7 @@
 
 #include "raft/protocols/roster.h"
 
-#define POSTPONED_SETTLE_MS 3000U /* No member has needed a state for so long before a turn. */
+#define POSTPONED_SETTLE_MS 3000U /* Members report a state for so long before a turn. */
 
 enum postponed_step {
     POSTPONED_WAIT,

@@ -71,9 +71,9 @@ static void a_damaged_donor_waits_until_the_others_are_well(void **state)
         roster->links[roster->n_peers] =
             (struct roster_link){.id = roster->n_peers + 1, .is_up = true};
     }
-    peer->needed_state_ms = NOW_MS - POSTPONED_SETTLE_MS + 1;
+    peer->unsettled_ms = NOW_MS - POSTPONED_SETTLE_MS + 1;
     assert_int_equal(postponed_next(roster, NOW_MS), POSTPONED_WAIT);
-    peer->needed_state_ms--;
+    peer->unsettled_ms--;
     assert_int_equal(postponed_next(roster, NOW_MS), POSTPONED_ASK);
     peer->is_in_doubt = true;
     assert_int_equal(postponed_next(roster, NOW_MS), POSTPONED_WAIT);
@@ -86,6 +86,37 @@ static void a_damaged_donor_waits_until_the_others_are_well(void **state)
     free(roster);
 }
 
+static enum postponed_step step_after_status(struct roster *roster, bool needs_state,
+                                             uint64_t now_ms)
+{
+    roster_hear(roster, roster->peers[0].id, &(struct frame_status){.needs_state = needs_state},
+                now_ms);
+    return postponed_next(roster, now_ms);
+}
+
+static void expect_whole_wait(struct roster *roster, uint64_t from_ms)
+{
+    const uint64_t end_ms = from_ms + POSTPONED_SETTLE_MS;
+
+    assert_int_equal(step_after_status(roster, false, from_ms), POSTPONED_WAIT);
+    assert_int_equal(step_after_status(roster, false, end_ms - 1), POSTPONED_WAIT);
+    assert_int_equal(step_after_status(roster, false, end_ms), POSTPONED_ASK);
+}
+
+static void a_slow_restart_does_not_shorten_a_donor_s_wait(void **state)
+{
+    struct roster *roster = calloc(1, sizeof *roster);
+
+    (void)state;
+    roster->own_role = NODE_ROLE_VOTER;
+    roster->peers[roster->n_peers++] = (struct roster_peer){.id = 1, .role = NODE_ROLE_VOTER};
+    roster_link_up(roster, 1);
+    expect_whole_wait(roster, NOW_MS); /* The donor has restarted, and missed the transfer. */
+    assert_int_equal(step_after_status(roster, true, NOW_MS + 10000), POSTPONED_WAIT);
+    expect_whole_wait(roster, NOW_MS + 20000); /* The member has restarted with its new state. */
+    free(roster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -93,6 +124,7 @@ int main(void)
         cmocka_unit_test(what_a_peer_has_found_is_not_sent_back),
         cmocka_unit_test(only_a_minority_stops),
         cmocka_unit_test(a_damaged_donor_waits_until_the_others_are_well),
+        cmocka_unit_test(a_slow_restart_does_not_shorten_a_donor_s_wait),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
