@@ -60,6 +60,7 @@ clients_tests = \
 	clients/python/tests/full/test_langgraph_store.py \
 	clients/python/tests/full/test_many_tasks.py \
 	clients/python/tests/full/test_moving.py \
+	clients/python/tests/full/test_moving_jobs.py \
 	clients/python/tests/full/test_openai_agents.py \
 	clients/python/tests/full/test_package.py \
 	clients/python/tests/full/test_pydantic_ai.py \
@@ -99,6 +100,7 @@ clients_tests = \
 	clients/typescript/test/full/langgraph.test.js \
 	clients/typescript/test/full/methods.test.js \
 	clients/typescript/test/full/moving-chats.test.js \
+	clients/typescript/test/full/moving-jobs.test.js \
 	clients/typescript/test/full/moving-stores.test.js \
 	clients/typescript/test/full/networks.test.js \
 	clients/typescript/test/full/oldest-peers.test.js \

@@ -2,7 +2,6 @@
 // Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { promisify } from 'node:util'
 
 import express from 'express'
@@ -11,16 +10,15 @@ import { safeId } from 'holdfast-client'
 import { HoldfastStore as SessionStore } from 'holdfast-client/express-session'
 
 import { listen } from '../lib/ai-server.js'
-import { Cluster, takePort, until } from '../lib/cluster.js'
+import { Cluster } from '../lib/cluster.js'
 import { emptyClient, erase } from '../lib/integrations.js'
 import { load, skip, test } from '../lib/langgraph.js'
-import { outcomeOf, printed, startPostgres } from '../lib/moving.js'
+import { outcomeOf, printed, startPostgres, startRedis } from '../lib/moving.js'
 import { PACKAGE } from '../lib/project.js'
 
 const { PostgresStore } = await load('@langchain/langgraph-checkpoint-postgres/store')
 const { HoldfastStore } = await load('holdfast-client/langgraph')
 const { RedisStore } = await load('connect-redis')
-const { createClient } = await load('redis')
 const cluster = skip || (await Cluster.start({ size: 1 }))
 
 const HOUR_MS = 3_600_000
@@ -64,24 +62,6 @@ test('an interrupted and repeated copy has all memories of a PostgresStore', asy
   assert.deepEqual(await itemsOf(hf), [])
 })
 
-async function startRedis(t) {
-  const port = await takePort()
-  const command = ['redis-server', '--bind', '127.0.0.1', '--port', port, '--save', '', '--dir', cluster.directory]
-  const server = spawn('setpriv', ['--pdeathsig', 'KILL', ...command], { stdio: ['ignore', 'pipe', 'inherit'] })
-  let log = ''
-  server.stdout.on('data', (text) => (log += text))
-  await until(() => log.includes('Ready to accept') || server.exitCode !== null)
-  assert.equal(server.exitCode, null, `Redis did not start; "tools/dev setup --full=clients" installs it. ${log}`)
-  const REDIS_URL = `redis://127.0.0.1:${port}`
-  const redis = await createClient({ url: REDIS_URL }).connect()
-  t.after(async () => {
-    await redis.close()
-    server.kill()
-    await once(server, 'exit')
-  })
-  return { redis, REDIS_URL }
-}
-
 const siteWith = (store) =>
   express()
     .use(session({ store, secret: 'secret', rolling: true, resave: false, saveUninitialized: false }))
@@ -93,7 +73,7 @@ const siteWith = (store) =>
     })
 
 test('users of connect-redis stay signed in after an interrupted and repeated copy', async (t) => {
-  const { redis, REDIS_URL } = await startRedis(t)
+  const { redis, REDIS_URL } = await startRedis(t, cluster.directory)
   const hf = await emptyClient(cluster)
   const [source, target] = [new RedisStore({ client: redis }), new SessionStore(hf)]
   const [oldSite, newSite] = [await listen(t, siteWith(source)), await listen(t, siteWith(target))]

@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 
+import { takePort, until } from './cluster.js'
 import { TOP } from './project.js'
 
 const BLOCKS = [...readFileSync(join(TOP, 'docs/moving.md'), 'utf8').matchAll(/^```\w+\n(.*?)^```/gms)]
@@ -23,6 +24,26 @@ export async function startPostgres() {
   const { value: url } = await createInterface(server.stdout)[Symbol.asyncIterator]().next()
   assert.ok(url, 'PostgreSQL did not start')
   return { url, host: url.split('host=')[1], stop: () => server.stdin.end() }
+}
+
+/** Returns a connected client, which needs Node.js 20. The server stops after the test. */
+export async function startRedis(t, directory) {
+  const { createClient } = await import('redis')
+  const port = await takePort()
+  const command = ['redis-server', '--bind', '127.0.0.1', '--port', port, '--save', '', '--dir', directory]
+  const server = spawn('setpriv', ['--pdeathsig', 'KILL', ...command], { stdio: ['ignore', 'pipe', 'inherit'] })
+  let log = ''
+  server.stdout.on('data', (text) => (log += text))
+  await until(() => log.includes('Ready to accept') || server.exitCode !== null)
+  assert.equal(server.exitCode, null, `Redis did not start; "tools/dev setup --full=clients" installs it. ${log}`)
+  const REDIS_URL = `redis://127.0.0.1:${port}`
+  const redis = await createClient({ url: REDIS_URL }).connect()
+  t.after(async () => {
+    await redis.close()
+    server.kill()
+    await once(server, 'exit')
+  })
+  return { redis, REDIS_URL }
 }
 
 /** The exit status or the signal of a process, and all that it has printed. */
