@@ -99,7 +99,7 @@
  * - log entries carry their own index (entry.h)
  * - the file raft/terms has the terms of entries that have left the log (raft/node/terms_file.h)
  *
- * Levels 1 to 6 are released and never change. */
+ * Levels 1 to 7 are released and never change. */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
 

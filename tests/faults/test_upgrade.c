@@ -7,6 +7,7 @@
  * test runs only with the newest release and the oldest that it applies to. An argument selects the
  * release with that format. Prints NOT RUN where there is no history. What happens when the feature
  * level rises is in test_feature_level.c. */
+#include <glob.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -111,6 +112,25 @@ static void write_data(struct sample_data *data, const char *ns, const struct cl
     sample_data_write(data, ns, node, released.release.format);
 }
 
+static bool has_file(const struct cluster_node *node, const char *pattern)
+{
+    char path[CLUSTER_MAX_PATH + 32];
+    glob_t found;
+    bool exists;
+
+    (void)snprintf(path, sizeof path, "%s/%s", node->data_directory, pattern);
+    exists = glob(path, 0, NULL, &found) == 0;
+    globfree(&found);
+    return exists;
+}
+
+/* From format 7, a node stores its terms, and its archive records the retention. The node writes
+ * both in the background, so a test must wait for them before it upgrades the node. */
+static bool has_files_of_format_7(void *node)
+{
+    return has_file(node, "raft/terms") && has_file(node, "archive/*/*/retention/*");
+}
+
 static int setup(void **state)
 {
     struct fixture *f = calloc(1, sizeof *f);
@@ -135,6 +155,11 @@ static int setup(void **state)
     assert_true(cluster_start(cluster));
     change_members(cluster);
     write_data(&f->data, "released", &cluster->nodes[0]);
+    if (released.release.format >= FEATURE_LEVEL_TERMS) {
+        for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+            assert_true(await_condition(has_files_of_format_7, &cluster->nodes[i]));
+        }
+    }
     return 0;
 }
 
