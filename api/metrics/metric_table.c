@@ -57,6 +57,9 @@ const struct metric metric_table[] = {
      .labels = "outcome",
      .help = "Tasks that have finished since this node started, by outcome: succeeded, failed or "
              "cancelled. Each node counts all tasks of the cluster."},
+    {"holdfast_task_outage_waits_total", "counter", METRIC_NODE, VALUE(applier.outage_waits),
+     .help = "Times that a worker has returned a task to its queue with the error type outage, "
+             "since this node started. Each node counts all tasks of the cluster."},
     {"holdfast_sessions", "gauge", METRIC_TOTALS, VALUE(totals.sessions_by_status[0]),
      .words = session_statuses, .labels = "status",
      .help = "Sessions in all namespaces, by status: active, paused or closed."},

@@ -361,3 +361,13 @@ groups:
         annotations:
           summary: '{{ $value | humanizePercentage }} of tasks are failing.'
           runbook_url: docs/runbooks.md#holdfasttasksfail
+
+      # A task that waits for its provider neither fails nor waits for a worker, so the two alerts above miss it.
+      - alert: HoldfastProviderOutage
+        expr: max by (job, namespace) (increase(holdfast_task_outage_waits_total[2m])) >= 30
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: Tasks are waiting for a model provider that is down, overloaded or limiting requests.
+          runbook_url: docs/runbooks.md#holdfastprovideroutage

@@ -67,6 +67,7 @@ struct applier {
     atomic_uint_least64_t entries;
     atomic_uint_least64_t commands;
     atomic_uint_least64_t tasks_ended[TASK_STATUSES];
+    atomic_uint_least64_t outage_waits;
     atomic_uint_least64_t flushes;
     atomic_uint_least64_t flush_nanoseconds;
     atomic_uint_least64_t scrubs;
@@ -183,6 +184,8 @@ static void publish(struct applier *applier)
         atomic_store_explicit(&applier->tasks_ended[i], machine_tasks_ended(applier->machine, i),
                               memory_order_relaxed);
     }
+    atomic_store_explicit(&applier->outage_waits, machine_outage_waits(applier->machine),
+                          memory_order_relaxed);
     post_satisfied(applier);
     unlock(applier);
 }
@@ -802,6 +805,7 @@ void applier_statistics(const struct applier *applier, struct applier_statistics
     for (unsigned i = 0; i < TASK_STATUSES; i++) {
         statistics->tasks_ended[i] = atomic_load(&applier->tasks_ended[i]);
     }
+    statistics->outage_waits = atomic_load(&applier->outage_waits);
     statistics->flushes = atomic_load(&applier->flushes);
     statistics->flush_nanoseconds = atomic_load(&applier->flush_nanoseconds);
     statistics->queued_entries = atomic_load(&applier->queued_entries);

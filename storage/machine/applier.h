@@ -107,6 +107,7 @@ struct applier_statistics {
     uint64_t entries;
     uint64_t commands;
     uint64_t tasks_ended[TASK_STATUSES];
+    uint64_t outage_waits;
     uint64_t flushes;
     uint64_t flush_nanoseconds; /* Sum of the time that flushes took. */
     uint64_t scrubs;            /* Completed; of the last one: */

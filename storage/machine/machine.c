@@ -353,7 +353,7 @@ static void finish_answer(struct machine *machine, const struct command *command
     }
 }
 
-/* What was written before a refusal is undone. */
+/* If the command is refused, this undoes what its earlier operations have written and counted. */
 static enum status execute_whole(struct machine *machine, const struct command *command,
                                  bool *refused)
 {
@@ -361,6 +361,7 @@ static enum status execute_whole(struct machine *machine, const struct command *
     struct namespace_counters counters = execution->counters;
     struct agent_tally tally = execution->tally;
     uint64_t tasks_ended[TASK_STATUSES];
+    uint64_t outage_waits = execution->outage_waits;
     struct operation_result refusal;
     enum status status;
 
@@ -389,6 +390,7 @@ static enum status execute_whole(struct machine *machine, const struct command *
     execution->counters = counters;
     execution->tally = tally;
     memcpy(execution->tasks_ended, tasks_ended, sizeof tasks_ended);
+    execution->outage_waits = outage_waits;
     if (command->ns.size == 0) {
         execution_forget(execution);
     }
@@ -757,6 +759,11 @@ uint64_t machine_tasks_ended(const struct machine *machine, enum task_status how
 {
     CHECK(how < TASK_STATUSES);
     return machine->execution.tasks_ended[how];
+}
+
+uint64_t machine_outage_waits(const struct machine *machine)
+{
+    return machine->execution.outage_waits;
 }
 
 void machine_state_hash(const struct machine *machine, uint64_t hash[2])

@@ -69,6 +69,10 @@ uint64_t machine_time_ms(const struct machine *machine);
 /* How many tasks have ended so since machine_open(). */
 uint64_t machine_tasks_ended(const struct machine *machine, enum task_status how);
 
+/* How often a fail or a release has queued a task with the error type "outage" since
+ * machine_open(). The count is not part of the state. */
+uint64_t machine_outage_waits(const struct machine *machine);
+
 /* What two replicas compare at the same applied index. As of the last machine_commit(): nothing was
  * executed since. */
 void machine_state_hash(const struct machine *machine, uint64_t hash[2]);

@@ -85,6 +85,7 @@ struct execution {
     size_t written_bytes;                /* Of items, by this command. */
     uint64_t work_bytes;                 /* Of this entry, also by commands that were undone. */
     uint64_t tasks_ended[TASK_STATUSES]; /* Since the machine was opened, by how they ended. */
+    uint64_t outage_waits;               /* See machine_outage_waits(). */
     worker_lost_cb on_worker_lost;       /* Or NULL. It has no effect on the state. */
     void *on_worker_lost_data;
 

@@ -127,6 +127,10 @@ static enum status give_back(struct execution *execution, const struct operation
         row.error_message = given->error_message;
     }
     status = life_return(execution, how, &was, &row);
+    /* A task that has failed for good, or was cancelled, does not wait. */
+    if (row.status == TASK_QUEUED && slice_equals_string(row.error_type, TASK_ERROR_OUTAGE)) {
+        execution->outage_waits++;
+    }
     action_answer(execution, &row, result);
     return status;
 }

@@ -28,6 +28,7 @@
 #define TASK_ERROR_WORKER_LOST  "worker-lost"
 #define TASK_ERROR_CANCELLED    "cancelled" /* Only of an attempt. */
 #define TASK_ERROR_PARENT_ENDED "parent-ended"
+#define TASK_ERROR_OUTAGE       "outage" /* Workers report it. It affects only a metric. */
 
 static inline bool task_is_unfinished(const struct task_row *row)
 {

@@ -437,3 +437,41 @@ tests:
     promql_expr_test:
       - {expr: *firing, eval_time: 14m, exp_samples: []}
       - {expr: *firing, eval_time: 40m, exp_samples: []}
+
+  # The outage begins in minute 5, and ends in minute 15.
+  - name: HoldfastProviderOutage, which ends with the outage
+    interval: 15s
+    input_series:
+      - {series: 'up{job="holdfast"}', values: '1x80'}
+      - {series: 'holdfast_task_outage_waits_total{job="holdfast",instance="a"}', values: '0x19 0+30x40 1200x20'}
+      - {series: 'holdfast_task_outage_waits_total{job="holdfast",instance="b"}', values: '0x19 0+30x40 1200x20'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 10m, exp_samples: []}
+      - {expr: *firing, eval_time: 10m30s, exp_samples: [{labels: '{alertname="HoldfastProviderOutage"}', value: 1}]}
+      - {expr: *firing, eval_time: 17m30s, exp_samples: []}
+
+  - name: HoldfastProviderOutage at 30 waits in 2 minutes, also if a node restarts
+    interval: 1m
+    input_series:
+      - {series: 'up{job="holdfast"}', values: '1x20'}
+      - {series: 'holdfast_task_outage_waits_total{job="holdfast",instance="a"}', values: '0+15x20'}
+      - {series: 'holdfast_task_outage_waits_total{job="holdfast",instance="b"}', values: '0+15x5 0+15x14'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 8m, exp_samples: [{labels: '{alertname="HoldfastProviderOutage"}', value: 1}]}
+
+  - name: 29 waits for a provider in 2 minutes raise no alert, although each node counts them
+    interval: 1m
+    input_series:
+      - {series: 'up{job="holdfast"}', values: '1x20'}
+      - {series: 'holdfast_task_outage_waits_total{job="holdfast",instance="a"}', values: '0+14.5x20'}
+      - {series: 'holdfast_task_outage_waits_total{job="holdfast",instance="b"}', values: '0+14.5x20'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 20m, exp_samples: []}
+
+  - name: an outage of 2 minutes raises no alert
+    interval: 15s
+    input_series:
+      - {series: 'up{job="holdfast"}', values: '1x40'}
+      - {series: 'holdfast_task_outage_waits_total{job="holdfast"}', values: '0+100x8 800x31'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 5m30s, exp_samples: []}

@@ -1,4 +1,5 @@
 /* What all namespaces hold together, as /metrics shows it. */
+#include <inttypes.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,6 +16,7 @@
 #define MINUTE_MS 60000u
 #define DAY_MS    (24 * 60 * MINUTE_MS)
 #define INSTANCE  NS "/agents/a/instances/i"
+#define OUTAGE    ",\"error\":{\"type\":\"outage\"}"
 
 static struct totals_sums add_up(struct api_fixture *f)
 {
@@ -174,6 +176,90 @@ static void only_tasks_that_did_end_are_counted(void **state)
     assert_int_equal(machine_tasks_ended(machine, TASK_FAILED), 0);
 }
 
+/* Lets the worker start the task "t", and returns the epoch of that attempt. */
+static uint64_t start_task(struct api_fixture *f)
+{
+    (void)api_expect(f, "POST", INSTANCE "/poll", "", "{\"epoch\":2,\"take\":1}", 200,
+                     "\"id\":\"t\"");
+    return machine_revision(f->node->state->machine);
+}
+
+/* Sends @verb, which is fail or release, for the task "t" and without a delay. */
+static void give_back(struct api_fixture *f, uint64_t epoch, const char *verb, const char *fields,
+                      unsigned status)
+{
+    char target[100];
+    char body[200];
+
+    (void)snprintf(target, sizeof target, NS "/tasks/t/%s", verb);
+    (void)snprintf(body, sizeof body, "{\"epoch\":%" PRIu64 ",\"delay_ms\":0%s}", epoch, fields);
+    (void)api_expect(f, "POST", target, "", body, status, NULL);
+}
+
+static void each_wait_for_a_provider_is_counted(void **state)
+{
+    static const struct {
+        const char *verb;
+        const char *fields;
+        uint64_t waits; /* So far. */
+    } tries[] = {
+        {"release", "", 0},
+        {"fail", ",\"error\":{\"type\":\"outages\",\"message\":\"outage\"}", 0},
+        {"fail", OUTAGE, 1},
+        {"release", "", 2}, /* The task keeps its error. */
+        {"fail", "", 2},
+        {"release", "", 2},
+        {"fail", OUTAGE ",\"retry\":false", 2},
+    };
+    struct api_fixture *f = *state;
+
+    start_worker(f);
+    create_task(f, ",\"id\":\"t\",\"max_attempts\":10");
+
+    for (size_t i = 0; i < sizeof tries / sizeof *tries; i++) {
+        give_back(f, start_task(f), tries[i].verb, tries[i].fields, 200);
+        assert_int_equal(machine_outage_waits(f->node->state->machine), tries[i].waits);
+    }
+}
+
+static void a_cancelled_task_does_not_wait_for_its_provider(void **state)
+{
+    struct api_fixture *f = *state;
+    uint64_t epoch;
+
+    start_worker(f);
+    create_task(f, ",\"id\":\"t\"");
+    epoch = start_task(f);
+    (void)api_expect(f, "POST", NS "/tasks/t/cancel", "", "{}", 200, NULL);
+
+    give_back(f, epoch, "fail", OUTAGE, 200);
+
+    assert_int_equal(machine_outage_waits(f->node->state->machine), 0);
+}
+
+static void a_refused_wait_for_a_provider_is_not_counted(void **state)
+{
+    static const char failure[] =
+        "{\"ops\":[{\"method\":\"POST\",\"path\":\"tasks/t/fail\",\"body\":{\"epoch\":4" OUTAGE
+        "}}%s]}";
+    struct api_fixture *f = *state;
+    const struct machine *machine = f->node->state->machine;
+    char body[200];
+
+    start_worker(f);
+    create_task(f, ",\"id\":\"t\"");
+    assert_int_equal(start_task(f), 4);
+    (void)snprintf(body, sizeof body, failure, ",{\"method\":\"DELETE\",\"path\":\"sessions/s\"}");
+    (void)api_expect(f, "POST", NS "/transactions", "", body, 404, "\"op\":1");
+    assert_int_equal(machine_outage_waits(machine), 0);
+
+    (void)snprintf(body, sizeof body, failure, "");
+    (void)api_expect(f, "POST", NS "/transactions", "", body, 200, NULL);
+    give_back(f, 4, "fail", OUTAGE, 409);
+
+    assert_int_equal(machine_outage_waits(machine), 1);
+}
+
 static bool has_sums(void *totals)
 {
     struct totals_sums sums;
@@ -219,6 +305,9 @@ int main(void)
         TEST(a_paused_agent_waits_for_nobody),
         TEST(a_deleted_namespace_waits_for_nobody),
         TEST(only_tasks_that_did_end_are_counted),
+        TEST(each_wait_for_a_provider_is_counted),
+        TEST(a_cancelled_task_does_not_wait_for_its_provider),
+        TEST(a_refused_wait_for_a_provider_is_not_counted),
         TEST(the_thread_has_the_sums_for_metrics),
     };
 
