@@ -2,6 +2,16 @@
 
 #include <string.h>
 
+#define MOST_NOTED_ERRORS 5U
+
+/* Returns NULL if the task has succeeded, because its error is then that of an earlier attempt. */
+static const json_t *error_of(const json_t *task)
+{
+    bool has_succeeded = strcmp(cli_text_of(task, "status"), "succeeded") == 0;
+
+    return has_succeeded ? NULL : json_object_get(task, "error");
+}
+
 void cli_print_tasks(struct cli *cli, const json_t *rows)
 {
     static const char *const names[] = {"ID",    "AGENT",  "TYPE",   "STATUS", "WAITING", "ATTEMPT",
@@ -11,8 +21,6 @@ void cli_print_tasks(struct cli *cli, const json_t *rows)
     table_init(&table, names);
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
-        /* A task that succeeded keeps the error of an earlier attempt. */
-        bool has_succeeded = strcmp(cli_text_of(row, "status"), "succeeded") == 0;
 
         cli_add_cell(&table, row, "id");
         cli_add_cell(&table, row, "agent_id");
@@ -20,12 +28,43 @@ void cli_print_tasks(struct cli *cli, const json_t *rows)
         cli_add_cell(&table, row, "status");
         cli_add_cell(&table, json_object_get(row, "waiting"), "reason");
         cli_add_cell(&table, row, "attempt");
-        cli_add_cell(&table, has_succeeded ? NULL : json_object_get(row, "error"), "type");
+        cli_add_cell(&table, error_of(row), "type");
         cli_add_cell(&table, row, "holder");
         cli_add_time(&table, row, "run_at");
         cli_add_time(&table, row, "ended_at");
     }
     cli_print_table(cli, &table);
+}
+
+static void note_member(struct cli *cli, const char *lead, const json_t *object, const char *name)
+{
+    const json_t *text = json_object_get(object, name);
+
+    buffer_append_string(&cli->notes, lead);
+    text_append_escaped(&cli->notes, slice_of(json_string_value(text), json_string_length(text)),
+                        TEXT_LINE);
+}
+
+void cli_note_task_errors(struct cli *cli, const json_t *rows)
+{
+    const char *order = cli->options->values[CLI_ORDER];
+    const bool is_oldest_first = order != NULL && strcmp(order, "asc") == 0;
+    const size_t n_rows = json_array_size(rows);
+    unsigned n_noted = 0;
+
+    for (size_t i = 0; i < n_rows && n_noted < MOST_NOTED_ERRORS; i++) {
+        const json_t *row = json_array_get(rows, is_oldest_first ? n_rows - 1 - i : i);
+        const json_t *error = error_of(row);
+
+        if (json_string_length(json_object_get(error, "message")) == 0) {
+            continue;
+        }
+        note_member(cli, "holdfast: task ", row, "id");
+        note_member(cli, " (", row, "status");
+        note_member(cli, "): ", error, "message");
+        buffer_append_byte(&cli->notes, '\n');
+        n_noted++;
+    }
 }
 
 /* --- One task --- */

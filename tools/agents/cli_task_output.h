@@ -7,6 +7,10 @@
 
 void cli_print_tasks(struct cli *cli, const json_t *rows);
 
+/* Add the error messages of the newest unsuccessful tasks among @rows to cli->notes, newest first.
+ * @rows are in the order that --order has selected. */
+void cli_note_task_errors(struct cli *cli, const json_t *rows);
+
 /* All fields of one task, then why it waits, then its earlier attempts. */
 void cli_print_task(struct cli *cli, json_t *task);
 

@@ -18,6 +18,8 @@ struct cli {
     const struct cli_options *options;
     struct client *client;
     struct buffer out;
+    /* Lines for standard error. They are printed after @out, so that they stay on the screen. */
+    struct buffer notes;
     bool is_terminal; /* Standard output. */
     size_t width;     /* Of the terminal; 0: there is none. */
     struct error error;

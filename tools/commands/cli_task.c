@@ -63,6 +63,9 @@ static void print_task_page(struct cli *cli, const json_t *page)
 {
     cli_print_tasks(cli, json_object_get(page, "items"));
     cli_print_cursor(cli, page);
+    if (cli_given(cli->options, CLI_USER) || cli_given(cli->options, CLI_SESSION)) {
+        cli_note_task_errors(cli, json_object_get(page, "items"));
+    }
 }
 
 static void print_schedule_page(struct cli *cli, const json_t *page)
@@ -473,8 +476,12 @@ const struct cli_command cli_task_commands[] = {
         .name = "list",
         .operands = "",
         .summary = "list tasks, newest first",
-        .text = "Examples:\n"
+        .text = "With --user or --session, the error messages of the newest five unsuccessful\n"
+                "tasks follow the table, on standard error.\n"
+                "\n"
+                "Examples:\n"
                 "  holdfast task list --agent coder --status failed\n"
+                "  holdfast task list --user ann\n"
                 "  holdfast task list --blocks sum\n"
                 "  holdfast task list --parent hello\n",
         .flags = CLI_READ_FLAGS | CLI_LIST_FLAGS | CLI_FLAG(AGENT) | CLI_FLAG(USER) |

@@ -79,7 +79,12 @@ static enum cli_exit run(const struct cli_options *options)
     if (code != CLI_OK) {
         complain(&cli.error);
     }
-    return print(&cli.out, code);
+    code = print(&cli.out, code);
+    if (cli.notes.size > 0) {
+        (void)fwrite(cli.notes.data, 1, cli.notes.size, stderr); /* Nowhere to report a failure. */
+    }
+    buffer_close(&cli.notes);
+    return code;
 }
 
 static enum cli_exit show(const struct cli_options *options, enum cli_action action)

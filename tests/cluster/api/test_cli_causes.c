@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "base/core/limits.h"
 #include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/served_cluster.h"
 #include "tests/lib/cluster/soon.h"
@@ -113,6 +114,90 @@ static void the_error_of_a_failed_task_can_be_found(void **state)
     expect_message("hf agent retry b --error Quota", CLI_OK, NULL);
 }
 
+/* Creates a task of the user ann in the session chat, and fails it with these @fields. */
+static void fail_task_of_ann(const char *id, const char *fields)
+{
+    struct buffer body = BUFFER_EMPTY;
+    char target[64];
+
+    buffer_append_format(&body,
+                         "{\"tasks\":[{\"id\":\"%s\",\"agent_id\":\"d\",\"user_id\":\"ann\","
+                         "\"session_id\":\"chat\",\"lane\":null}]}%c",
+                         id, '\0');
+    expect(&answer, &clients[0], 201, "POST", TASKS, NULL, (const char *)body.data);
+    buffer_clear(&body);
+    buffer_append_format(&body, "{\"epoch\":0,%s}%c", fields, '\0');
+    (void)snprintf(target, sizeof target, TASKS "/%s/fail", id);
+    expect(&answer, &clients[0], 200, "POST", target, NULL, (const char *)body.data);
+    buffer_close(&body);
+}
+
+static void the_tasks_of_a_user_are_listed_with_the_newest_five_messages(void **state)
+{
+    static const char *const selections[] = {
+        "--user ann", "--session chat", "--user ann --order asc", "--user ann --limit 2 --all"};
+    char text[256];
+    char id[16];
+
+    (void)state;
+    for (unsigned i = 1; i <= 5; i++) {
+        (void)snprintf(id, sizeof id, "ann-%u", i);
+        (void)snprintf(text, sizeof text, "\"retry\":false,\"error\":{\"message\":\"cause %u\"}",
+                       i);
+        fail_task_of_ann(id, text);
+    }
+    fail_task_of_ann("ann-6", "\"delay_ms\":3600000,\"error\":{\"message\":\"cause 6\"}");
+    fail_task_of_ann("wordless", "\"retry\":false,\"error\":{\"type\":\"Quota\"}");
+    fail_task_of_ann("recovered", "\"error\":{\"message\":\"cause 7\"}");
+    (void)snprintf(text, sizeof text, "{\"epoch\":%lld}", answer_integer(&answer, "epoch"));
+    expect(&answer, &clients[0], 200, "POST", TASKS "/recovered/complete", NULL, text);
+    expect_message("printf 'holdfast: task ann-%s (%s): cause %s\\n' 6 queued 6 5 failed 5 "
+                   "4 failed 4 3 failed 3 2 failed 2 >wanted",
+                   CLI_OK, NULL);
+
+    for (size_t i = 0; i < sizeof selections / sizeof *selections; i++) {
+        (void)snprintf(text, sizeof text,
+                       "hf task list %s >table 2>notes && diff wanted notes && ! grep cause table",
+                       selections[i]);
+        expect_message(text, CLI_OK, NULL);
+    }
+    expect_message("hf task list --user ann 2>&1 | tail -n 5 | diff wanted -", CLI_OK, NULL);
+    expect_message(
+        "hf task list --agent d >table && hf task list --user ann 2>notes | diff table -", CLI_OK,
+        NULL);
+    expect_message("hf task list --user ann -o json", CLI_OK, NULL);
+    expect_message("hf task list --user nobody", CLI_OK, NULL);
+}
+
+static void the_message_of_a_task_is_whole_and_cannot_control_the_terminal(void **state)
+{
+    char fields[LIMIT_TASK_ERROR_BYTES + 64];
+
+    (void)state;
+    fail_task_of_ann("controls", "\"error\":{\"message\":\"a\\u001b[2J\\n\\u202e\\u0000%s z\"}");
+    (void)snprintf(fields, sizeof fields, "\"error\":{\"message\":\"%*s\"}",
+                   (int)LIMIT_TASK_ERROR_BYTES, "the last words");
+    fail_task_of_ann("long", fields);
+
+    expect_message("hf task list --user ann", CLI_OK, "a\\u001b[2J\\n\\u202e\\u0000%s z");
+    expect_message("hf task list --user ann", CLI_OK, "the last words");
+}
+
+static void each_node_counts_the_waits_for_a_provider(void **state)
+{
+    char release[64];
+
+    (void)state;
+    fail_task_of_ann("invalid", "\"error\":{\"type\":\"BadRequest\"}");
+    fail_task_of_ann("waiting", "\"error\":{\"type\":\"outage\"}");
+    (void)snprintf(release, sizeof release, "{\"epoch\":%lld}", answer_integer(&answer, "epoch"));
+    expect(&answer, &clients[0], 200, "POST", TASKS "/waiting/release", NULL, release);
+
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        expect_metric_soon(&cluster.nodes[i], "holdfast_task_outage_waits_total", 2);
+    }
+}
+
 static void cancelling_a_running_task_is_explained(void **state)
 {
     char poll[64];
@@ -173,6 +258,9 @@ int main(void)
         cmocka_unit_test(a_step_that_does_not_apply_to_a_task_is_explained),
         cmocka_unit_test(a_task_that_is_not_created_is_explained),
         cmocka_unit_test(the_error_of_a_failed_task_can_be_found),
+        cmocka_unit_test(the_tasks_of_a_user_are_listed_with_the_newest_five_messages),
+        cmocka_unit_test(the_message_of_a_task_is_whole_and_cannot_control_the_terminal),
+        cmocka_unit_test(each_node_counts_the_waits_for_a_provider),
         cmocka_unit_test(cancelling_a_running_task_is_explained),
         cmocka_unit_test(a_schedule_is_shown_with_its_task),
         cmocka_unit_test(rights_for_a_missing_namespace_get_a_warning),
