@@ -7,7 +7,7 @@ import { notice } from '../actions/action.js'
 import { chooser } from './chooser.js'
 import { consoleLink } from './members.js'
 
-const SEARCH = 'Go to a session, task or item'
+const SEARCH = 'Go to a session, task, item or user'
 
 addEventListener('keydown', event => {
 	const isTyping = /** @type {Element} */ (event.target).closest('input, select, dialog')

@@ -40,11 +40,18 @@ export const statusBadge = ({ status, cancelling, suspended_on }) =>
 /** A holder is AGENT/INSTANCE. @param {string | null} holder */
 export const onWorker = holder => (holder ? ` on ${holder.split('/').pop()}` : '')
 
+export const OUTAGE = 'Waiting for its provider'
+
+/** A task keeps its error after the wait, so the error's type alone is not enough. @param {Pick<Task, 'waiting' | 'error'>} task */
+export const waitsForProvider = ({ waiting, error }) => waiting?.reason === 'backoff' && error?.type === 'outage'
+
 /** @param {Task} task */
 export function progressOf({ status, waiting, error, holder, started_at, ended_at }) {
+	const message = h('span.detail', shorten(error?.message ?? '', 120))
+	if (waitsForProvider({ waiting, error })) return [OUTAGE, message]
 	if (waiting)
 		return [reasonOf(waiting.reason).name, waiting.task_id ? ` (${waiting.task_id})` : waiting.until && `, for ${until(waiting.until)}`]
 	if (status === 'running' && started_at) return `Running for ${since(started_at)}${onWorker(holder)}`
-	if (status === 'failed') return [h('span.fault', error?.type ?? 'Failed'), h('span.detail', shorten(error?.message ?? '', 120))]
+	if (status === 'failed') return [h('span.fault', error?.type ?? 'Failed'), message]
 	return status === 'succeeded' && started_at ? `Took ${between(started_at, ended_at)}` : STATUSES[status][1]
 }

@@ -5,18 +5,20 @@ import {
 } from '../kit.js'
 import { taskButtons } from '../actions/agent.js'
 import { stepList } from './task-steps.js'
-import { STATUSES, onWorker, reasonOf, statusBadge } from './task-words.js'
+import { OUTAGE, STATUSES, onWorker, reasonOf, statusBadge, waitsForProvider } from './task-words.js'
 
 /** @param {string} id */
 const taskLink = id => h('a', { href: linkWith({ task: id }) }, h('code', id))
 
 /** @param {Task} task */
-function whyItWaits({ waiting, attempt, max_attempts, blocked_by, suspended_on, children = 0, waits_for_children }) {
+function whyItWaits({ waiting, error, attempt, max_attempts, blocked_by, suspended_on, children = 0, waits_for_children }) {
 	if (!waiting) return null
 	if (waits_for_children && waiting.until)
 		return callout('info', 'Suspended', `It waits for ${count(children, 'child task')}, for at most ${until(waiting.until)}.`)
 	if (suspended_on && waiting.until)
 		return callout('info', 'Suspended', 'It waits for the signal ', h('code', suspended_on), `, for at most ${until(waiting.until)}.`)
+	if (waitsForProvider({ waiting, error }) && waiting.until)
+		return callout('warn', OUTAGE, `The next try is due in ${until(waiting.until)}.`, error?.message && h('pre.detail', error.message))
 	const { name, explanation } = reasonOf(waiting.reason)
 	const due =
 		waiting.until &&

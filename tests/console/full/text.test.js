@@ -116,9 +116,8 @@ test('the fields of a task, its errors and its worker', async () => {
   await (
     await start('bad')
   )('fail', { error: { type: written('error'), message: written('message') }, retry: false })
-  await (
-    await start('busy')
-  )('progress', { progress: value('progress') })
+  const busy = await start('busy')
+  await busy('progress', { progress: value('progress') })
 
   await visit(page, 'agents?ns=default&id=bot')
   await showsAsText(...['error', 'message', 'worker'].map(shown))
@@ -132,6 +131,15 @@ test('the fields of a task, its errors and its worker', async () => {
   await showsAsText(...shownValue('result'))
   await visit(page, 'agents?ns=default&id=bot&task=busy')
   await showsAsText(...shownValue('progress'))
+  await visit(page, `find?${new URLSearchParams({ ns: 'default', q: written('user') })}`)
+  await showsAsText(...['user', 'error', 'message'].map(shown))
+
+  const error = { type: 'outage', message: written('outage') }
+  await busy('complete')
+  const down = await start('down')
+  await down('fail', { error, delay_ms: 3_600_000 })
+  await visit(page, 'agents?ns=default&id=bot&tab=queued&task=down')
+  await showsAsText('Waiting for its provider', shown('outage'))
 })
 
 test('the key and the value of an item, and the prefix of a deletion', async () => {

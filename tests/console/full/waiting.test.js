@@ -1,18 +1,22 @@
-// A task in each state of waiting. The page names the reason.
+// A task in each state of waiting. The page names the reason, and the search for a user shows that user's errors.
 import assert from 'node:assert/strict'
-import { after, test } from 'node:test'
+import { after, afterEach, test } from 'node:test'
 
 import { assertClean, launchBrowser, openPage, visit } from '../lib/browser.js'
 import { startCluster } from '../lib/cluster.js'
-import { shows } from '../lib/page.js'
+import { apiRequests, shows } from '../lib/page.js'
 import { registerWorker } from '../lib/shop.js'
 import { createTasks, failTasks } from '../lib/tasks.js'
 
 const HOUR_MS = 3_600_000
+const NS = '/v1/namespaces/default'
+const WAITING = 'Waiting for its provider'
+const OUTAGE = { type: 'outage', message: '529 Overloaded' }
 
 const [browser, cluster] = await Promise.all([launchBrowser(), startCluster()])
 const page = await openPage(browser, cluster.nodes[0].url)
 after(() => browser.close())
+afterEach(() => assertClean(page))
 
 /** Each reason has an agent of that name. The task that waits has the same id. */
 function stepsFor(agent_id) {
@@ -88,6 +92,112 @@ for (const [reason, name, explanation, prepare] of REASONS) {
     const panel = page.getByRole('complementary', { name: reason })
     await shows(panel, explanation)
     assert.equal(await panel.locator('.callout > b').textContent(), name)
-    assertClean(page)
   })
 }
+
+const search = (q) => visit(page, `find?${new URLSearchParams({ ns: 'default', q })}`)
+const create = (user_id, ...ids) =>
+  createTasks(
+    cluster,
+    'default',
+    ids.map((id) => ({ id, agent_id: 'bot', user_id })),
+  )
+
+/** Creates a task of that user, fails its first attempt, and returns the task. */
+async function fail(user_id, id, error, fields = { retry: false }) {
+  const steps = stepsFor(id)
+  await steps.create({ user_id })
+  const [{ epoch }] = await (await steps.worker()).take(1)
+  return cluster.api('POST', `${NS}/tasks/${id}/fail`, { epoch, error, ...fields })
+}
+
+/** Each row has the task's id, its state, and the type and the message of its error. */
+const rows = () =>
+  page
+    .locator('tbody tr')
+    .evaluateAll((all) =>
+      all.map((row) => Array.from(row.querySelectorAll('a, .badge, .fault, code.detail'), (it) => it.textContent)),
+    )
+
+test('the unsuccessful tasks of a user are listed with their messages and links', async () => {
+  await fail('ann', 'refused', { type: 'AuthError', message: 'Incorrect API key' })
+  await fail('ann', 'waiting', OUTAGE, { delay_ms: HOUR_MS })
+  await fail('bob', 'foreign', OUTAGE)
+  const { epoch } = await fail('ann', 'recovered', OUTAGE, { delay_ms: 0 })
+  await cluster.api('POST', `${NS}/tasks/recovered/complete`, { epoch })
+  await create('ann', 'fresh')
+
+  await visit(page, 'agents?ns=default')
+  await page.keyboard.press('/')
+  await page.keyboard.type('ann\n')
+  await page.getByRole('link', { name: 'The sessions of this user' }).waitFor()
+  assert.deepEqual(await rows(), [
+    ['waiting', WAITING, 'outage', '529 Overloaded'],
+    ['refused', 'Failed', 'AuthError', 'Incorrect API key'],
+  ])
+  await page.getByRole('link', { name: 'refused' }).click()
+  await shows(page.getByRole('complementary'), 'Incorrect API key')
+})
+
+test('only a task in its backoff after an outage is waiting for its provider', async () => {
+  await fail('cleo', 'in-backoff', OUTAGE, { delay_ms: HOUR_MS })
+  await fail('cleo', 'due', OUTAGE, { delay_ms: 0 })
+  await fail('cleo', 'given-up', OUTAGE)
+  await fail('cleo', 'other-error', { type: 'ToolError' }, { delay_ms: HOUR_MS })
+
+  await search('cleo')
+  assert.deepEqual(
+    (await rows()).map(([, state]) => state),
+    ['Waiting', 'Failed', 'Waiting', WAITING],
+  )
+  await visit(page, 'agents?ns=default&id=in-backoff&tab=queued&task=in-backoff')
+  await shows(page.getByRole('row', { name: 'in-backoff' }), `${WAITING}529 Overloaded`)
+  assert.match(await page.locator('.callout').textContent(), /^Waiting for its provider.*529 Overloaded$/)
+  await visit(page, 'agents?ns=default&id=other-error&tab=queued')
+  await shows(page.getByRole('row', { name: 'other-error' }), 'Between attempts')
+})
+
+test('the newest 20 tasks are examined', async () => {
+  await fail('dan', 'old', OUTAGE)
+  await create('dan', ...Array.from({ length: 19 }, (_, i) => `dan-${i}`))
+  await search('dan')
+  assert.equal((await rows()).length, 1)
+
+  await create('dan', 'dan-19')
+  await page.reload()
+  await shows(page, 'No task has an error.')
+  await shows(page, 'Only the newest 20 tasks were examined')
+  await shows(page, /holdfast .*task list --user dan --all/)
+})
+
+test('a message is cut after 400 characters', async () => {
+  await fail('eve', 'fits', { message: 'x'.repeat(400) })
+  await fail('eve', 'long', { message: 'x'.repeat(401) })
+  await search('eve')
+  assert.deepEqual(
+    (await rows()).map((row) => row.at(-1)),
+    [`${'x'.repeat(400)}…`, 'x'.repeat(400)],
+  )
+})
+
+test('a session does not hide the user with the same id', async () => {
+  await cluster.api('PUT', `${NS}/sessions/fay`, {})
+  await fail('fay', 'of-fay', OUTAGE)
+  await search('fay')
+  await page.getByRole('link', { name: 'A session', exact: true }).waitFor()
+  await shows(page, '529 Overloaded')
+})
+
+test('only a valid user_id is looked up as a user', async () => {
+  const longest = `a|b &${'é'.repeat(61)}c` // 128 bytes.
+  await fail(longest, 'of-longest', OUTAGE)
+  await search(longest)
+  await shows(page, 'of-longest')
+
+  for (const text of [`${longest}d`, 'a\tb', 'a\u0085b']) {
+    await search(text)
+    await shows(page, 'has no session, task or item with this id')
+    assert.deepEqual(await page.getByRole('alert').allTextContents(), [])
+    assert.ok(apiRequests(page).every((it) => new URL(it.url()).searchParams.get('user_id') !== text))
+  }
+})

@@ -15,6 +15,7 @@ export const VIEWS = {
   'sessions?ns=shop': 'chat-4471d',
   'sessions?ns=shop&id=chat-4471d': 'the glass jug is cracked',
   'sessions?ns=shop&id=chat-deleted': 'This session was deleted',
+  'find?ns=shop&q=u-58c2': '429 from the model provider',
   'items?ns=shop&key=carts%2Fu-7f3a': '100000000000000000001',
 }
 
