@@ -71,6 +71,18 @@ def working(hf, handler, agent_id="a", **options):
         running.result()
 
 
+def register(hf, name):
+    """An earlier instance with this name loses its tasks, as if its lease had expired."""
+    return hf.request("PUT", f"agents/a/instances/{name}", body={"ttl_ms": 300_000}).body["epoch"]
+
+
+def lose_tasks(hf, count):
+    """An instance takes this many tasks, and is lost."""
+    path, poll = "agents/a/instances/lost/poll", {"epoch": register(hf, "lost"), "take": count}
+    until(lambda: len(hf.request("POST", path, body=poll).body["tasks"]) == count)
+    register(hf, "lost")
+
+
 def ended(hf, id="t"):
     task = hf.tasks.wait(id, wait_ms=PATIENCE_S * 1000)
     assert task.ended_at, task

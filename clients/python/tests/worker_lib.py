@@ -1,6 +1,7 @@
 """A worker on fake nodes."""
 
 import asyncio
+from itertools import pairwise
 
 from fake import ok, problem
 
@@ -46,3 +47,18 @@ async def start(fake, *ids, **options):
     if ids:
         await started.poll(*map(row, ids))
     return started
+
+
+class StatusError(Exception):
+    """Like the errors of the providers' SDKs."""
+
+    def __init__(self, status, message="down", **fields):
+        super().__init__(message)
+        vars(self).update(status_code=status, **fields)
+
+
+def caused(*errors):
+    """Makes each error the cause of the one before it, and returns the first."""
+    for error, cause in pairwise(errors):
+        error.__cause__ = cause
+    return errors[0]

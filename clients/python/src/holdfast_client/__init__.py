@@ -22,6 +22,7 @@ from ._frames import Snapshot
 from ._hooks import RequestInfo
 from ._ids import new_id, safe_id
 from ._options import UNSET, NewChild, NewEvent, NewTask, ScheduledTask, SessionFields
+from ._outages import flag_outage
 from ._rows import (
     Agent,
     AgentRow,
@@ -140,6 +141,7 @@ __all__ = [
     "WaitingGroup",
     "Worker",
     "encode_vector",
+    "flag_outage",
     "new_id",
     "safe_id",
 ]

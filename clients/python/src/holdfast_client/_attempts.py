@@ -71,11 +71,15 @@ def _is_uncertain(status: int, headers: Mapping[str, str], body: bytes) -> bool:
     return status >= 499
 
 
-def _parse_retry_after(text: str) -> float | None:
-    if text.isdecimal():
-        return 1000 * int(text)
-    date = parsedate_tz(text)
-    return None if date is None else 1000 * (mktime_tz(date) - time.time())
+def parse_retry_after(text: str) -> float | None:
+    """Converts seconds or an HTTP date to milliseconds from now. None if the text is invalid."""
+    try:
+        if text.isdecimal():
+            return 1000 * int(text)
+        date = parsedate_tz(text)
+        return None if date is None else 1000 * (mktime_tz(date) - time.time())
+    except (ValueError, OverflowError):  # Such as a year above 9999.
+        return None
 
 
 class Attempts:
@@ -138,7 +142,7 @@ class Attempts:
         reason += f" (needs {problem['needs']})" if problem.get("needs") else ""
         pause_ms = problem.get("retry_after_ms")
         if not isinstance(pause_ms, int | float):
-            pause_ms = _parse_retry_after(headers.get("retry-after", ""))
+            pause_ms = parse_retry_after(headers.get("retry-after", ""))
         return Failure(reason, problem, pause_ms)
 
     def note_error(self, error: BaseException, may_be_sent: bool) -> Failure:

@@ -41,6 +41,10 @@ class WorkerOptions(TypedDict, total=False):
     """The lease: how long after its last poll the worker counts as lost; 15 000 by default."""
     grace_ms: float
     """How long closing waits for handlers; 25 000 by default."""
+    outage_ms: float
+    """How long a task waits after an error that `flag_outage()` has flagged; 0 by default."""
+    isolate_ms: float
+    """How long the worker takes no tasks while it runs one that may crash it; 0 by default."""
     address: str | None
     metadata: dict[str, str] | None
     describe_error: DescribeError | None
@@ -52,6 +56,8 @@ WORKER: check.Shape = {
     "prefetch": check.integer(0, 10_000),
     "ttl_ms": check.integer(1000, 300_000),
     "grace_ms": check.limit_ms,
+    "outage_ms": check.limit_ms,
+    "isolate_ms": check.limit_ms,
     "address": check.text,
     "metadata": check.metadata,
     "describe_error": check.function,
@@ -137,6 +143,8 @@ class _Base:
             given(options, "metadata"),
             given(options, "describe_error"),
             given(options, "prefetch", 0),
+            given(options, "outage_ms", 0),
+            given(options, "isolate_ms", 0),
         )
         is_async = any(map(inspect.iscoroutinefunction, (handler, type(handler).__call__)))
         kind = AsyncTask if is_async else Task

@@ -6,7 +6,8 @@ from collections.abc import Mapping
 from typing import Any
 
 logger = logging.getLogger("holdfast_client")
-logger.addHandler(logging.NullHandler())  # Otherwise Python prints warnings itself.
+NULL_HANDLER = logging.NullHandler()
+logger.addHandler(NULL_HANDLER)  # Otherwise Python prints warnings itself.
 
 
 class InvalidArgument(ValueError):

@@ -17,9 +17,11 @@ from .._time import now
 from . import thread
 from .commits import Commits
 from .endings import Outcome, Release
+from .provider_wait import read_waited_ms
 from .registration import MOST_HELD, Registration, WorkerSettings
 from .run import Run, StopReason
 from .steps import GRACE_S
+from .suspects import SUSPECT_DELAY_MS, Suspects
 
 LONGEST_START_MS = 10  # How long a poll waits for the handlers that the last one has brought.
 # After the grace period: for the ends that are under way, and for all that is left.
@@ -42,7 +44,10 @@ class Dispatcher:
         self.commits = Commits(self.scope)
         self.changed = asyncio.Event()
         self.is_closing = False
+        self.suspects = Suspects(settings.isolate_ms)
         self._handlers = handlers
+        # A run is prepared if necessary, then waits for a slot, and then runs.
+        self._preparing: dict[Run, tuple[Registration, asyncio.Task[None]]] = {}
         self._waiting: OrderedDict[Run, Registration] = OrderedDict()
         self._running: dict[Run, Registration] = {}
         self._returns: deque[tuple[Run, Outcome]] = deque()
@@ -141,7 +146,29 @@ class Dispatcher:
     def accept(self, run: Run, registration: Registration) -> None:
         run.on_overdue = self._end_overdue
         run.is_leaving = self._is_leaving
-        self._waiting[run] = registration
+        run.outage_ms = self.settings.outage_ms
+        is_suspect = self.suspects.includes(run) and not self.is_closing
+        if is_suspect and self.suspects.is_isolating:
+            self.suspects.note_release(self._decline(run, registration, SUSPECT_DELAY_MS))
+            return
+        if is_suspect:
+            self.suspects.choose(run)
+        if is_suspect or run.may_have_waited:
+            self._preparing[run] = registration, thread.spawn(self._prepare(run, is_suspect))
+        else:
+            self._waiting[run] = registration
+
+    async def _prepare(self, run: Run, is_suspect: bool) -> None:
+        """Makes the requests that must precede the handler. Polls continue meanwhile."""
+        try:
+            if run.may_have_waited:
+                run.waited_ms = await read_waited_ms(self.scope, run.row)
+            if is_suspect:
+                await self.suspects.wait_for_releases()
+        finally:
+            if run in self._preparing:  # Otherwise it was released.
+                self._waiting[run], _ = self._preparing.pop(run)
+                self._start_waiting()
 
     def _is_leaving(self) -> bool:
         return now() >= self._last_step_at
@@ -156,17 +183,31 @@ class Dispatcher:
                 await have_begun.wait()
 
     def _start_waiting(self) -> None:
-        while self._waiting and self.is_closing:
-            self._release(next(iter(self._waiting)))
+        if self.is_closing:
+            for run in [*self._preparing, *self._waiting]:
+                self._release(run)
         count = min(len(self._waiting), self.settings.concurrency - len(self._running))
         if started := dict(self._waiting.popitem(last=False) for _ in range(count)):
             self._running |= started
+            if self.suspects.is_isolating:
+                for run in started:
+                    self.suspects.note_start(run)
             self._handlers.launch([*started], self._post_return)
 
     def _release(self, run: Run) -> None:
-        registration = self._waiting.pop(run)
+        """Gives back a run that is being prepared, or waits for a slot."""
+        if run in self._preparing:
+            registration, preparation = self._preparing.pop(run)
+            preparation.cancel()
+        else:
+            registration = self._waiting.pop(run)
+        self._decline(run, registration)
+
+    def _decline(
+        self, run: Run, registration: Registration, delay_ms: float | None = None
+    ) -> asyncio.Task[None]:
         registration.active.remove(run)
-        self._end(run, registration, Outcome(error=Release()))
+        return self._end(run, registration, Outcome(error=Release(delay_ms)))
 
     def _post_return(self, run: Run, outcome: Outcome) -> None:
         """Handlers that return together wake the background thread once."""
@@ -201,8 +242,9 @@ class Dispatcher:
         else:
             self._end(run, registration, outcome)
 
-    def _end(self, run: Run, registration: Registration, outcome: Outcome) -> None:
+    def _end(self, run: Run, registration: Registration, outcome: Outcome) -> asyncio.Task[None]:
         def on_answer(ending: asyncio.Task[None]) -> None:
+            self.suspects.note_end(run)
             self._ending.discard(ending)
             registration.forget(run)
             self.changed.set()
@@ -211,6 +253,7 @@ class Dispatcher:
         ending = asyncio.create_task(run.end(outcome))
         self._ending.add(ending)
         ending.add_done_callback(on_answer)
+        return ending
 
     def _end_overdue(self, run: Run) -> None:
         """The handler keeps its slot until it returns."""
@@ -221,7 +264,7 @@ class Dispatcher:
 
     def stop(self, run: Run, reason: StopReason) -> None:
         run.stop(reason)
-        if run in self._waiting:
+        if run in self._preparing or run in self._waiting:
             self._release(run)
         elif run in self._running and run not in self._stuck_timers and reason in STUCK_AFTER_S:
             self._stuck_timers[run] = asyncio.get_running_loop().call_later(

@@ -14,13 +14,14 @@ from .._rows import TaskRow, load
 from .._time import UPGRADE_CHECK_MS, Backoff, now
 from .commits import FOREVER, SHARED_BYTES, Commits, resolve
 from .run import DescribeError, Run, StopReason
+from .suspects import Suspects
 
 MOST_HELD = 256
 MOST_TAKEN_FROM_OLDER_NODES = 32
 DEFAULT_TTL_MS = 15_000
 USUAL_WAIT_MS = 2000  # A frozen node is noticed only after the wait.
 LONGEST_WAIT_MS = 30_000  # If the application has chosen a longer lease.
-SHORT_WAIT_MS = 200  # The return of a stopped handler wakes no poll.
+SHORT_WAIT_MS = 200  # Neither the return of a stopped handler nor a suspect's end wakes a poll.
 
 
 @dataclass(frozen=True)
@@ -33,6 +34,8 @@ class WorkerSettings:
     metadata: dict[str, str] | None
     describe_error: DescribeError | None
     prefetch: int = 0
+    outage_ms: float = 0
+    isolate_ms: float = 0
 
 
 class Owner(Protocol):
@@ -43,6 +46,7 @@ class Owner(Protocol):
     commits: Commits
     changed: asyncio.Event
     is_closing: bool
+    suspects: Suspects
 
     def accept(self, run: Run, registration: "Registration") -> None: ...
 
@@ -172,6 +176,8 @@ class Registration:
     def _wait_ms(self) -> int:
         if self._carried:  # Only the response acknowledges them.
             return 0
+        if self._owner.suspects.is_isolating:
+            return SHORT_WAIT_MS
         if any(run.is_interrupted or run.has_returned for run in self.active):
             return SHORT_WAIT_MS
         ttl_ms = self._settings.ttl_ms
@@ -189,7 +195,8 @@ class Registration:
                 self._settle(run, is_stored=False)
         self._carried = [*self._completions]
         most = MOST_HELD if now() >= self._large_takes_from else MOST_TAKEN_FROM_OLDER_NODES
-        free = 0 if self._owner.is_closing else max(self._capacity - len(self.active), 0)
+        is_paused = self._owner.is_closing or self._owner.suspects.is_isolating
+        free = 0 if is_paused else max(self._capacity - len(self.active), 0)
         self._take = min(free, most)
         wait_ms = self._wait_ms()
         self._is_poll_imminent = wait_ms == 0

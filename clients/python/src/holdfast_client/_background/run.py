@@ -8,12 +8,14 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from .. import _checks as check
 from .._async.call import call
+from .._causes import explained
 from .._cluster import Cluster, Scope
 from .._collector import Operations
 from .._errors import Fenced, HoldfastError, InvalidArgument, StepMisuse, logger
 from .._ids import new_id
 from .._io_async import sleep_until
 from .._operation import Operation, transaction_of, write
+from .._outages import outage_of
 from .._rows import TaskError, TaskRow
 from .._time import Backoff, now
 from .caller import Caller
@@ -29,6 +31,8 @@ from .endings import (
     outcome_of_refusal,
 )
 from .history import RESET, History
+from .printing import print_failure
+from .provider_wait import OUTAGE_TYPE, next_delay_ms
 from .records import read_records
 
 if TYPE_CHECKING:
@@ -66,6 +70,10 @@ class Run:
         """Created by the first step or wait."""
         self.mutex = threading.RLock()
         """Guards `steps`, and makes a stop atomic for them."""
+        self.outage_ms: float = 0
+        """Set by the dispatcher."""
+        self.waited_ms: float | None = None
+        """Set by the dispatcher. How long the task has waited for its provider, if at all."""
         self._describe_error = describe_error
         self._drafts: list[DraftWriter] = []
         self.is_abandoned = False  # Nothing is sent for the task.
@@ -111,8 +119,36 @@ class Run:
         for draft in [*self._drafts]:
             draft.stop()
 
+    @property
+    def _attempt(self) -> int:
+        """The number that the cluster has now. A stored step lowers it to 1."""
+        return self.steps.attempt if self.steps else self.row.attempt
+
+    @property
+    def may_have_waited(self) -> bool:
+        return self.outage_ms > 0 and self.row.attempt > 1
+
+    @property
+    def _is_waiting(self) -> bool:
+        """A stored step ends the wait for a provider."""
+        return self.waited_ms is not None and self._attempt > 1
+
+    def outage_delay_ms(self, error: BaseException) -> int | None:
+        """The delay, if the task is to wait for its provider after this error."""
+        outage = outage_of(error) if self.outage_ms else None
+        forbids_retry = isinstance(error, Fail) and not error.choices["retry"]
+        if outage is None or forbids_retry or (self.steps and self.steps.is_retried(error)):
+            return None
+        if self.waited_ms is not None and self._is_waiting:
+            is_over = self.waited_ms >= self.outage_ms
+            return None if is_over else next_delay_ms(outage, self.waited_ms)
+        return next_delay_ms(outage, 0) if self._attempt < self.row.max_attempts else None
+
     async def end(self, outcome: Outcome) -> None:
-        """Returns when the end was answered. A task that was merely dropped would come again."""
+        """Sends the outcome, and returns when the cluster has acknowledged it.
+
+        The worker holds the task until then, because the cluster would deliver it again.
+        """
         self._stop_drafts()
         effects = self.effects._seal()
         ending = None if self.steps is None else self.steps.close()
@@ -125,12 +161,18 @@ class Run:
         outcome = ending or outcome
         error = outcome.error
         if error is not None and not is_cancelled and not isinstance(error, Release):
-            logger.error("the handler of task %r failed", self.row.id, exc_info=error)
-            # A step can have more attempts than its task. Its stored failure has lowered `attempt`.
-            if not (self.steps and self.steps.is_retried(error) and self.row.max_attempts == 1):
-                is_final = outcome.is_final or self.effects._has_raised(error)
-                await self._fail(error, is_final=is_final)
-                return
+            is_final = outcome.is_final or self.effects._has_raised(error)
+            outage_delay_ms = None if is_final else self.outage_delay_ms(error)
+            print_failure(self.row, error)
+            if outage_delay_ms is not None and self._is_waiting:
+                logger.warning("task %r still waits for its provider: %r", self.row.id, error)
+                error = Release(outage_delay_ms)
+            else:
+                logger.error("the handler of task %r failed", self.row.id, exc_info=error)
+                # A step can have more attempts than its task. The task is then released instead.
+                if not (self.steps and self.steps.is_retried(error) and self.row.max_attempts == 1):
+                    await self._fail(error, is_final=is_final, outage_delay_ms=outage_delay_ms)
+                    return
         try:
             if is_cancelled and error is None and effects and self.row.parent:
                 end = self.step("fail", error=EFFECTS_KEPT)  # A retried parent leaves it alone.
@@ -170,7 +212,7 @@ class Run:
             if isinstance(error, StepFailed):
                 described = TaskError(error.type, error.message)
             elif self._describe_error is None:
-                described = TaskError(type(error).__name__, str(error))
+                described = TaskError(type(error).__name__, explained(error))
             else:
                 described = self._describe_error(error, self.row)
             texts = {"type": described.type, "message": described.message}
@@ -186,8 +228,7 @@ class Run:
 
     async def _fail_with_reset(self, fields: dict[str, Any]) -> bool:
         """After a reset, `retry` gives the steps new attempts. False: send `fail` alone."""
-        attempt = self.steps.attempt if self.steps else self.row.attempt
-        if fields.get("retry") is not False and attempt < self.row.max_attempts:
+        if fields.get("retry") is not False and self._attempt < self.row.max_attempts:
             return False
         try:
             history = self.steps.history if self.steps else None
@@ -203,14 +244,23 @@ class Run:
             return False
         return True
 
-    async def _fail(self, error: BaseException, *, is_final: bool) -> None:
+    async def _fail(
+        self, error: BaseException, *, is_final: bool, outage_delay_ms: int | None = None
+    ) -> None:
+        """With `outage_delay_ms`, the failure begins the task's wait for its provider."""
         choices: dict[str, Any] = {**error.choices} if isinstance(error, Fail) else {}
+        described = self.describe(error)
+        if outage_delay_ms is not None:
+            texts = described or {}
+            # A timeout has no message, so its class would otherwise be lost without a trace.
+            described = {"type": OUTAGE_TYPE, "message": texts.get("message") or texts.get("type")}
+            choices["delay_ms"] = outage_delay_ms
         choices["delay_ms"] = self._delay_ms(choices.get("delay_ms"))
         if is_final:
             choices = {"retry": False}
         # After each 400 or 413, the next request says less.
         forms: list[dict[str, Any]] = [
-            {"error": self.describe(error), **choices},
+            {"error": described, **choices},
             choices,
             {"retry": choices.get("retry")},
         ]

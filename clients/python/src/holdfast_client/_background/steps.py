@@ -315,7 +315,9 @@ class Steps:
             invalid = find_error(error, InvalidArgument)
             self.misuse(f"step {step.name!r}", f"has an invalid effect: {invalid}")
         error = find_error(error, Release) or find_error(error, Fail) or error
-        if isinstance(error, Release | RunEnded):
+        # An outage is no failure of the step, unless the step has its own retry options.
+        is_outage = not retries.is_given and self._run.outage_delay_ms(error) is not None
+        if is_outage or isinstance(error, Release | RunEnded):
             self._end(Outcome(error=error))
             return None
         row, count = self._run.row, self._history.failures[step.name] + 1

@@ -8,6 +8,7 @@ from functools import partial
 from typing import Any, cast
 from weakref import WeakKeyDictionary
 
+import anyio
 import pydantic_ai as ai
 from pydantic_ai import durable_exec as engine
 
@@ -20,6 +21,7 @@ from .._background.step import Step, enclosing_step
 from .._background.steps import steps_of
 from .._client import AsyncTask
 from .._errors import InvalidArgument, logger
+from .._outages import flag_outage
 from . import _usage
 from ._errors import as_failure, restored
 from ._journal import QUESTION, Journal, fingerprint_of
@@ -27,6 +29,7 @@ from ._outputs import Output
 
 Policy = Mapping[str, Any]
 
+MODEL_OPERATIONS = (engine.ModelRequestId, engine.ModelCompactMessagesId, engine.ModelCountTokensId)
 LATE_TOOLSET = "$late"
 REFUSALS = {"approval_required", "model_retry", "validation_error", "tool_failed", "run_cancelled"}
 """These outcomes discard effects. Those of `call_deferred` stay, because they start the work."""
@@ -124,10 +127,14 @@ class _Backend(engine.JournalCallableOperationBackend[Policy]):
             notes[QUESTION] = fingerprint_of(cast(list[ai.ModelMessage], cache_key[1]))
             journal.check_question(steps, name, notes[QUESTION])
             journal.has_called_model = not is_replayed
+        if isinstance(operation_id, engine.ModelRequestId):
+            settings = cast(ai.ModelSettings | None, cache_key[2])
+            body = partial(_call_in_time, body, operation_id.model_name, settings or {})
         tool = contexts[0] if kind in ("tool", "call") else None
+        work = partial(_execute, operation_id, body, tool, notes)
 
         try:
-            value = await scope.task.step(name, partial(_execute, body, tool, notes), **config)
+            value = await scope.task.step(name, work, **config)
         except StepFailed as error:
             raise restored(error) from error.__cause__
         if not isinstance(value, dict):
@@ -138,7 +145,24 @@ class _Backend(engine.JournalCallableOperationBackend[Policy]):
         return {k: v for k, v in value.items() if not (is_noted and k in (QUESTION, _usage.USAGE))}
 
 
+async def _call_in_time(
+    body: Callable[[], Awaitable[object]], model_name: str, settings: ai.ModelSettings
+) -> object:
+    """Applies `request_timeout` inside the step, because nothing around a step can interrupt it.
+
+    AnyIO's current deadline would not do: it may be the application's, or have been cancelled.
+    """
+    limit_s = settings.get("request_timeout")
+    # A FallbackModel runs inside the step, and applies the limit to each of its models.
+    if limit_s is None or model_name.startswith("fallback:"):
+        return await body()
+    with anyio.move_on_after(limit_s):
+        return await body()
+    raise ai.ModelRequestTimeout(model_name, limit_s)
+
+
 async def _execute(
+    operation: engine.DurableOperationId,
     body: Callable[[], Awaitable[object]],
     tool: ai.RunContext[Any] | None,
     notes: dict[str, str],
@@ -149,8 +173,14 @@ async def _execute(
             value = await body()
     except Exception as error:
         is_of_model = isinstance(error, ai.ModelAPIError | ai.FallbackExceptionGroup)
+        # The errors of a tool are never flagged, even if it has called a model, because each try
+        # would repeat the tool. A streamed call also runs the application's event handler.
+        is_model_call = isinstance(operation, MODEL_OPERATIONS)
         if is_of_model or engine.is_non_retryable(error):
-            raise as_failure(error) from error
+            failure = as_failure(error)
+            raise (flag_outage(failure) if is_model_call else failure) from error
+        if is_model_call and not getattr(operation, "streaming", False):
+            flag_outage(error)
         raise
     if not isinstance(value, dict):
         return value

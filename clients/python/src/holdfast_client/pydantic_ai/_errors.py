@@ -7,6 +7,7 @@ from pydantic_ai.durable_exec import is_non_retryable, model_error_retry_after
 
 from .._background.endings import Fail, StepFailed
 from .._background.retries import LONGEST_BACKOFF_MS
+from .._causes import explained
 
 
 def as_failure(error: Exception) -> Fail:
@@ -16,7 +17,9 @@ def as_failure(error: Exception) -> Fail:
     delay_s = model_error_retry_after(error, maximum=LONGEST_BACKOFF_MS / 1000)
     kind: type[Fail] = type(name, (Fail,), {})
     delay_ms = delay_s and max(delay_s, 0) * 1000
-    return kind(str(error), retry=not is_non_retryable(error), delay_ms=delay_ms)
+    failure = kind(explained(error), retry=not is_non_retryable(error), delay_ms=delay_ms)
+    failure.__cause__ = error
+    return failure
 
 
 def restored(failure: StepFailed) -> StepFailed:

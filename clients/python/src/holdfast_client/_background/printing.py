@@ -1,0 +1,67 @@
+"""Prints the failures of handlers in a program that has not configured logging.
+
+The text never includes a message. Providers quote prompts in their messages, and erasing a user
+does not reach the logs.
+"""
+
+import logging
+import os
+import re
+import sys
+from collections import deque
+from contextlib import suppress
+from traceback import walk_tb
+
+from .._causes import Chain, chains_of, connection_failure_of, status_of
+from .._errors import NULL_HANDLER, logger
+from .._rows import TaskRow
+from .._time import now
+
+MOST_PER_MINUTE = 20
+MOST_FRAMES = 5
+INNERMOST_FRAMES = 2
+PACKAGE = os.path.dirname(os.path.dirname(__file__)) + os.sep
+
+_printed_at: deque[float] = deque(maxlen=MOST_PER_MINUTE)  # For all workers of the process.
+
+
+def print_failure(task: TaskRow, error: BaseException) -> None:
+    is_configured = logger.handlers != [NULL_HANDLER] or logging.root.handlers
+    if is_configured or not logger.isEnabledFor(logging.ERROR) or sys.stderr is None:
+        return
+    if len(_printed_at) == MOST_PER_MINUTE and now() - _printed_at[0] < 60_000:
+        return
+    _printed_at.append(now())
+    chain = next(chains_of(error))
+    head = (
+        f"holdfast-client: attempt {task.attempt} of task {task.id} (agent {task.agent_id}) "
+        f'failed, see "holdfast task get {task.id}": {", caused by ".join(map(_words_of, chain))}'
+    )
+    lines = [re.sub(r"[\0-\x1f\x7f-\x9f]", " ", line) for line in (head, *_frames_of(chain))]
+    with suppress(OSError, ValueError):  # Standard error is closed, so nothing can report this.
+        sys.stderr.write("\n".join([*lines, ""]))
+        sys.stderr.flush()
+
+
+def _words_of(error: BaseException) -> str:
+    """The class, the status and the code. A provider chooses the code, so it must be one word."""
+    name, failure = type(error).__name__, connection_failure_of(error)
+    code = failure[0] if failure else vars(error).get("code")
+    words = [str(each) for each in (status_of(error), code) if isinstance(each, str | int)]
+    safe = [each for each in words if re.fullmatch(r"[\w.-]{1,64}", each, re.ASCII)]
+    return " ".join(dict.fromkeys([name, *safe]))
+
+
+def _frames_of(chain: Chain) -> list[str]:
+    """The frames of the first error that has any outside this package, innermost first."""
+    for error in chain:
+        frames = [
+            f"    at {frame.f_code.co_name} ({frame.f_code.co_filename}:{line})"
+            for frame, line in walk_tb(error.__traceback__)
+            if not frame.f_code.co_filename.startswith(PACKAGE)
+        ]
+        if frames:
+            # The innermost frames are often those of an SDK, so the handler's own are kept too.
+            del frames[MOST_FRAMES - INNERMOST_FRAMES : -INNERMOST_FRAMES]
+            return frames[::-1]
+    return []

@@ -1,0 +1,53 @@
+"""Lets a worker start one at a time the tasks that may have killed their earlier workers."""
+
+import asyncio
+import math
+
+from .._time import now
+from .run import Run
+
+SUSPECT_DELAY_MS = 200
+FIRST_SUSPECT_ATTEMPT = 3
+
+
+class Suspects:
+    """All methods are for the background thread."""
+
+    def __init__(self, isolate_ms: float) -> None:
+        self._isolate_ms = isolate_ms
+        self._chosen: Run | None = None
+        self._isolated_until = math.inf
+        self._releases: set[asyncio.Task[None]] = set()
+
+    @property
+    def is_isolating(self) -> bool:
+        """While this is true, the worker takes no tasks, and releases further suspects."""
+        return self._chosen is not None and now() < self._isolated_until
+
+    def includes(self, run: Run) -> bool:
+        task = run.row
+        was_lost = task.error is not None and task.error.type == "worker-lost"
+        if not (self._isolate_ms and was_lost):
+            return False
+        return task.attempt >= max(FIRST_SUSPECT_ATTEMPT, task.max_attempts)
+
+    def choose(self, run: Run) -> None:
+        self._chosen, self._isolated_until = run, math.inf
+
+    def note_release(self, release: asyncio.Task[None]) -> None:
+        self._releases.add(release)
+        release.add_done_callback(self._releases.discard)
+
+    async def wait_for_releases(self) -> None:
+        """A crash would use up the last attempt of each suspect that the worker still holds."""
+        while self._releases:
+            await asyncio.wait(self._releases)
+
+    def note_start(self, run: Run) -> None:
+        """`isolate_ms` counts from here, because the suspect may have waited for a slot."""
+        if run is self._chosen:
+            self._isolated_until = now() + self._isolate_ms
+
+    def note_end(self, run: Run) -> None:
+        if run is self._chosen:
+            self._chosen = None

@@ -1,0 +1,131 @@
+"""Reads the causes of an exception, and recognizes a failed connection among them."""
+
+import errno
+import socket
+from collections.abc import Iterator
+from itertools import pairwise
+from typing import Any
+
+MOST_CAUSES = 8
+"""The length of a chain. It includes the error itself, but no exception groups."""
+UNKNOWN_HOST = "ENOTFOUND"
+
+CLOSED = "the other side closed the connection"
+RESET = "the connection was reset"
+TIMED_OUT = "the connection timed out"
+UNREACHABLE = "the host is unreachable"
+# The descriptions are fixed, because the errors' own messages can name hosts.
+BY_ERRNO = {
+    errno.ECONNREFUSED: "the connection was refused",
+    errno.ECONNRESET: RESET,
+    errno.ECONNABORTED: RESET,
+    errno.EPIPE: RESET,
+    errno.ETIMEDOUT: TIMED_OUT,
+    errno.EHOSTUNREACH: UNREACHABLE,
+    errno.ENETUNREACH: UNREACHABLE,
+}
+# Classes are recognized by name, because this package depends on no HTTP library.
+BY_CLASS = {
+    # The standard library and AnyIO.
+    "ConnectionRefusedError": BY_ERRNO[errno.ECONNREFUSED],
+    "ConnectionResetError": RESET,
+    "ConnectionAbortedError": RESET,
+    "BrokenPipeError": RESET,
+    "RemoteDisconnected": CLOSED,
+    "IncompleteRead": CLOSED,
+    "SSLEOFError": CLOSED,
+    "EndOfStream": CLOSED,
+    # HTTPX, Requests and aiohttp.
+    "RemoteProtocolError": CLOSED,
+    "ChunkedEncodingError": CLOSED,
+    "ServerDisconnectedError": CLOSED,
+    "ClientPayloadError": CLOSED,
+    "NetworkError.ReadError": RESET,
+    "NetworkError.WriteError": RESET,
+    "ConnectTimeout": TIMED_OUT,
+    "ReadTimeout": "the response stalled",
+}
+# Libraries hide a failed connection behind these messages. The TypeScript client has the same list.
+VAGUE_MESSAGES = (
+    "terminated",
+    "fetch failed",
+    "Connection error.",
+    "Failed to process successful response",
+)
+
+Chain = list[BaseException]
+
+
+def _cause_of(error: BaseException) -> BaseException | None:
+    """Ignores `__context__`, which also links a bug to the error that was being handled.
+
+    httpcore, Requests and urllib set no `__cause__`, but pass the cause as an argument.
+    """
+    arguments = (each for each in error.args if isinstance(each, BaseException))
+    return next(arguments, None) if error.__cause__ is None else error.__cause__
+
+
+def chains_of(error: BaseException) -> Iterator[Chain]:
+    """Yields the error followed by its causes. Each member of a group continues its own chain."""
+    seen = {id(error)}
+
+    def extend(chain: Chain) -> Iterator[Chain]:
+        last = chain[-1]
+        causes = last.exceptions if isinstance(last, BaseExceptionGroup) else [_cause_of(last)]
+        new = [each for each in causes if each is not None and id(each) not in seen]
+        length = sum(not isinstance(each, BaseExceptionGroup) for each in chain)
+        if not new or length >= MOST_CAUSES:
+            yield chain
+            return
+        seen.update(map(id, new))
+        for each in new:
+            yield from extend([*chain, each])
+
+    return extend([error])
+
+
+def class_names_of(error: BaseException) -> list[str]:
+    return [kind.__name__ for kind in type(error).__mro__]
+
+
+def attribute_of(source: object, name: str) -> Any:
+    """None if it is missing. A property that raises must not hide the error that is examined."""
+    try:
+        return getattr(source, name)
+    except Exception:
+        return None
+
+
+def status_of(error: BaseException) -> int | None:
+    """The HTTP status of a failed request. Inside a stream, gateways report it as `code`."""
+    sources, body = (error, attribute_of(error, "response")), vars(error).get("body")
+    values = [attribute_of(each, name) for each in sources for name in ("status_code", "status")]
+    values.append(body.get("code") if isinstance(body, dict) else None)
+    return next((each for each in values if isinstance(each, int) and 400 <= each < 600), None)
+
+
+def connection_failure_of(error: BaseException) -> tuple[str, str] | None:
+    """The code and the description, if this error itself reports a failed connection."""
+    if isinstance(error, socket.gaierror):
+        if error.errno == socket.EAI_AGAIN:
+            return "EAI_AGAIN", "the name server did not respond"
+        return UNKNOWN_HOST, "the host name is unknown"
+    if isinstance(error, OSError) and isinstance(error.errno, int) and error.errno in BY_ERRNO:
+        return errno.errorcode[error.errno], BY_ERRNO[error.errno]
+    names = class_names_of(error)
+    for name, base in pairwise(names):
+        # The base class tells HTTPX's ReadError from those of tarfile and shutil.
+        if description := BY_CLASS.get(name) or BY_CLASS.get(f"{base}.{name}"):
+            return name, description
+    return None
+
+
+def explained(error: BaseException) -> str:
+    """The error's message. A library's vague message is followed by the connection's failure."""
+    message = str(error)
+    if message in VAGUE_MESSAGES:
+        for chain in chains_of(error):
+            for link in reversed(chain):  # The innermost cause is the most precise.
+                if failure := connection_failure_of(link):
+                    return f"{message} ({': '.join(failure)})"
+    return message
