@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from cluster import PATIENCE_S, Cluster, until
+from holdfast_client.langgraph import HoldfastSaver
 
 PACKAGE = Path(__file__).parents[2]
 
@@ -31,7 +32,7 @@ def test_the_code_runs(program):
         page = subprocess.Popen([sys.executable, program], env=env, stdout=subprocess.PIPE)
         try:
             # Each of the page's two workers runs until it gets SIGTERM.
-            for agent_id, result in [("assistant", "I have read 3."), ("janitor", 0)]:
+            for agent_id, result in [("assistant", "That is all."), ("janitor", 0)]:
                 tasks = hf.tasks.list(agent_id=agent_id)
                 [task, *_] = until(lambda tasks=tasks: tasks.to_list() or page.poll())
                 assert hf.tasks.wait(task.id, wait_ms=PATIENCE_S * 1000).result == result
@@ -42,6 +43,9 @@ def test_the_code_runs(program):
         assert page.returncode == 0
         assert re.fullmatch(r"I have read 1\.\nchat-7 ada 2\d{3}-.*\n", output.decode())
         assert hf.schedules.get("idle-threads")
+        thread = HoldfastSaver(hf).get({"configurable": {"thread_id": "chat-7"}})
+        texts = [each.text for each in thread["channel_values"]["messages"]]
+        assert texts == ["Hello", "I have read 1.", "And then?", "That is all."]
 
 
 def test_the_code_passes_mypy(program):
