@@ -4,21 +4,20 @@ import asyncio
 import logging
 import os
 import re
-import time
-from email.utils import mktime_tz, parsedate_tz
 from typing import Any
 
 from langchain_core.language_models import BaseChatModel, FakeListChatModel
-from langchain_core.messages import AIMessageChunk, RemoveMessage, SystemMessage
+from langchain_core.messages import AIMessageChunk, BaseMessage, RemoveMessage, SystemMessage
 from langchain_core.runnables import RunnableConfig
 from langchain_openai import ChatOpenAI
 from langgraph.graph import START, MessagesState, StateGraph
 from openai import APIStatusError
 from pydantic import SecretStr
 
-from holdfast_client import AsyncHoldfast, AsyncTask, DraftWriter, Fail
+from holdfast_client import AsyncHoldfast, AsyncTask, DraftWriter, Fail, flag_outage
 from holdfast_client.langgraph import HoldfastSaver
 
+MODEL_TIMEOUT_S = 300
 ROLES = {"question": "human", "answer": "ai", "digest": "ai"}
 FAKE = (
     "I am a LangGraph agent in Python, with a fake model that writes slowly. Stop me, or kill the "
@@ -33,18 +32,28 @@ def model_for(question: str, notes: list[str]) -> BaseChatModel:
     if url := os.environ.get("MODEL_URL"):
         key = SecretStr(os.environ.get("MODEL_KEY") or "none")
         url = url.rstrip("/").removesuffix("/chat/completions")
-        return ChatOpenAI(base_url=url, model=os.environ["MODEL"], api_key=key, max_retries=0)
+        return ChatOpenAI(
+            base_url=url,
+            model=os.environ["MODEL"],
+            api_key=key,
+            max_retries=0,  # Holdfast retries, and the task occupies no slot meanwhile.
+            stream_chunk_timeout=None,  # A reasoning model can be silent for minutes.
+        )
     text = "\n\n".join([f"You wrote: “{question[:200]}”", *notes, FAKE])
     return FakeListChatModel(responses=[text], sleep=0.02)
 
 
-def delay_ms_of(retry_after: str) -> int | None:
-    """The header has seconds, or a date. None leaves the delay to the task's back-off."""
-    if re.fullmatch(r"\d+(\.\d+)?", retry_after):
-        seconds = float(retry_after)
-    else:
-        seconds = mktime_tz(date) - time.time() if (date := parsedate_tz(retry_after)) else 0
-    return round(1000 * min(seconds, 3600)) if seconds > 0 else None
+async def ask(model: BaseChatModel, messages: list[BaseMessage]) -> BaseMessage:
+    """The user sees an error's message, so the provider's details go only to the log."""
+    try:
+        async with asyncio.timeout(MODEL_TIMEOUT_S):
+            return await model.ainvoke(messages)
+    except TimeoutError as error:
+        raise Fail("the model has not answered in time") from error
+    except APIStatusError as error:
+        status = error.status_code
+        retry = status in (408, 429) or status >= 500
+        raise Fail(f"the model's server returned status {status}", retry=retry) from error
 
 
 async def call_model(state: MessagesState, config: RunnableConfig) -> dict[str, Any]:
@@ -56,12 +65,10 @@ async def call_model(state: MessagesState, config: RunnableConfig) -> dict[str, 
     )
     model = model_for(state["messages"][-1].text, notes)
     try:
-        reply = await model.ainvoke([system, *state["messages"][-40:]])
-    except APIStatusError as error:  # The user sees the message; the details go only to the log.
-        status = error.status_code
-        message = f"the model's server returned status {status}"
-        delay_ms = delay_ms_of(error.response.headers.get("retry-after", ""))
-        raise Fail(message, retry=status == 429 or status >= 500, delay_ms=delay_ms) from error
+        reply = await ask(model, [system, *state["messages"][-40:]])
+    except Exception as error:
+        flag_outage(error)  # If the provider is down, the task waits, and repeats only this node.
+        raise
     if not reply.text.strip():
         raise Fail("the model returned an empty answer")
     return {"messages": [reply]}
@@ -124,4 +131,4 @@ def ask_for_approval(task: AsyncTask, note: str) -> None:
 
 
 logging.basicConfig()
-hf.worker("langgraph", answer, concurrency=32, ttl_ms=5000).run()
+hf.worker("langgraph", answer, concurrency=32, ttl_ms=5000, outage_ms=900_000).run()

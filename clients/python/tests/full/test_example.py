@@ -9,8 +9,10 @@ import socket
 import subprocess
 import sys
 import threading
+import time
 import urllib.request
-from contextlib import closing, contextmanager, suppress
+from collections import Counter
+from contextlib import ExitStack, closing, contextmanager, suppress
 from datetime import timedelta
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -18,8 +20,9 @@ from pathlib import Path
 import pytest
 
 from cluster import DAEMON, PATIENCE_S, take_port, until
-from holdfast_client import Holdfast
+from holdfast_client import Holdfast, TaskError
 from holdfast_client.langgraph import HoldfastSaver
+from steps_lib import ended
 
 TOP = Path(__file__).parents[4]
 
@@ -31,13 +34,18 @@ class Model(BaseHTTPRequestHandler):
         body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         self.server.requests.append([message["content"] for message in body["messages"]])
         self.server.finish = (finished := threading.Event()).set
-        self.send_response(self.server.status)
-        is_ok = self.server.status == 200
+        status = self.server.status
+        self.send_response(status)
+        is_ok = status == 200
         self.send_header("Content-Type", "text/event-stream" if is_ok else "application/json")
         self.send_header("Retry-After", self.server.retry_after)
         self.end_headers()
         if not is_ok:
             self.wfile.write(b'{"error": {"message": "a secret detail"}}')
+            return
+        if self.server.echoes:
+            self.server.answered_at.append(time.monotonic())
+            self.send_text(f"re: {body['messages'][-1]['content']}", "stop")
             return
         if len(self.server.requests) <= self.server.empty_answers:
             self.send_text("\n", "stop")
@@ -49,6 +57,10 @@ class Model(BaseHTTPRequestHandler):
     def send_text(self, text, reason):
         choice = {"delta": {"role": "assistant", "content": text}, "finish_reason": reason}
         self.wfile.write(f"data: {json.dumps({'choices': [choice]})}\n\n".encode())
+
+
+class ModelServer(ThreadingHTTPServer):
+    request_queue_size = 256
 
 
 def free_base():
@@ -84,8 +96,9 @@ class Example:
             assert process.poll() is None, self.output.read_text()
             self.url = re.search(r"http://[\d.:]+", self.output.read_text())[0]
             self.send("login", name="ann", password="password of ann")
+            self.endpoints = re.findall(r"https://[\d.:]+", (self.directory / "env").read_text())
             self.hf = Holdfast(
-                re.findall(r"https://[\d.:]+", (self.directory / "env").read_text()),
+                self.endpoints,
                 namespace="chat",
                 token=(self.directory / "chat.token").read_text().strip(),
                 ca=str(self.directory / "ca.pem"),
@@ -106,6 +119,46 @@ class Example:
     def kill(self, name):
         pids = re.findall(rf"kill -9 (\d+) +# the {name}", self.output.read_text())
         os.kill(int(pids[-1]), signal.SIGKILL)
+
+    def kill_current_leader(self):
+        """Unlike kill(), this does not depend on when the example has last printed its commands."""
+        admin = Holdfast(
+            self.endpoints,
+            token=(self.directory / "admin.token").read_text().strip(),
+            ca=str(self.directory / "ca.pem"),
+            deadline_ms=PATIENCE_S * 1000,
+        )
+
+        def find_leader():
+            name = admin.request("GET", "/v1/cluster").body["leader"]
+            for path in Path("/proc").glob("[0-9]*/cmdline"):
+                with suppress(OSError):  # The process has ended.
+                    words = path.read_bytes().decode(errors="replace").split("\0")
+                    is_node = words[0].endswith("/holdfastd")
+                    if is_node and any(w.endswith(f"{self.directory}/{name}") for w in words):
+                        return int(path.parent.name)
+            return None
+
+        os.kill(until(find_leader), signal.SIGKILL)
+
+    @contextmanager
+    def further_worker(self, model_url):
+        """Starts it as the example's README says."""
+        command = ["setpriv", "--pdeathsig=KILL", "bash", "-c", '. "$0" && exec "$@"']
+        command += [
+            self.directory / "env",
+            sys.executable,
+            TOP / "examples/langgraph-agent/agent.py",
+        ]
+        settings = {"MODEL_URL": model_url, "MODEL": "m", "MODEL_KEY": ""}
+        settings["PYTHONPATH"] = str(TOP / "clients/python/src")
+        with (self.directory / "further-agents.log").open("a") as log:
+            process = subprocess.Popen(command, env=os.environ | settings, stderr=log)
+        try:
+            yield
+        finally:
+            process.kill()
+            process.wait()
 
 
 class Chat:
@@ -168,7 +221,7 @@ def test_the_fake_model_needs_no_key_and_the_other_features_work(tmp_path):
 
 @pytest.fixture(scope="module")
 def model():
-    with ThreadingHTTPServer(("127.0.0.1", 0), Model) as server:
+    with ModelServer(("127.0.0.1", 0), Model) as server:
         server.requests, server.status = [], 200
         threading.Thread(target=server.serve_forever, daemon=True).start()
         yield server
@@ -186,6 +239,7 @@ def example(model, tmp_path_factory):
 def fresh_model(model):
     model.requests, model.status = [], 200
     model.retry_after, model.empty_answers = "soon", 0
+    model.echoes, model.answered_at = False, []
 
 
 def finish(chat, model, number):
@@ -239,14 +293,15 @@ def test_the_details_of_a_models_error_stay_in_the_log(example, model):
 
 
 @pytest.mark.parametrize(
-    ("header", "seconds"), [("600", 600), ("3601", 3600), ("Fri, 01 Jan 2100 00:00:00 GMT", 3600)]
+    ("header", "seconds"), [("50", 50), ("61", 60), ("Fri, 01 Jan 2100 00:00:00 GMT", 60)]
 )
 def test_the_next_attempt_waits_as_long_as_the_model_asks(example, model, header, seconds):
     model.status, model.retry_after = 429, header
     chat = Chat(example, "One")
     tasks = example.hf.tasks.list(session_id=chat.id, values=True)
     [task] = until(lambda: [task for task in tasks if task.attempts])
-    assert task.run_at - task.attempts[0].ended_at == timedelta(seconds=seconds)
+    assert 1 <= (task.run_at - task.attempts[0].ended_at) / timedelta(seconds=seconds) <= 2
+    assert task.error == TaskError("outage", "the model's server returned status 429")
     example.hf.tasks.cancel(task.id)
 
 
@@ -263,3 +318,49 @@ def test_an_answer_survives_the_death_of_the_leader(example, model):
     example.kill("leader")
     assert finish(chat, model, 1).status == "succeeded"
     assert chat.texts() == chat.thread() == ["One", "Answer 1 ends"]
+
+
+def test_each_question_is_answered_once_after_an_outage(example, model):
+    """HOLDFAST_OUTAGE_SECONDS and HOLDFAST_OUTAGE_QUESTIONS enlarge it. -s shows its figures."""
+    seconds = float(os.environ.get("HOLDFAST_OUTAGE_SECONDS") or 0)
+    count = int(os.environ.get("HOLDFAST_OUTAGE_QUESTIONS") or 6)
+    hf, url = example.hf, f"http://127.0.0.1:{model.server_port}/v1"
+
+    def has_tried_each(times):
+        tries = Counter(request[-1] for request in [*model.requests])
+        return all(tries[f"Question {i}"] >= times for i in range(count))
+
+    def sleep_until(share):
+        time.sleep(max(0, began + share * seconds - time.monotonic()))
+
+    def workers():
+        return {each.id for each in hf.agents.instances("langgraph")}
+
+    model.status, model.echoes = 529, True
+    with ExitStack() as stack:
+        stack.enter_context(example.further_worker(url))
+        with example.further_worker(url):
+            until(lambda: len(workers()) == 3)
+            began = time.monotonic()
+            chats = [Chat(example, f"Question {i}") for i in range(count)]
+            until(lambda: has_tried_each(1))
+            sleep_until(1 / 3)
+            earlier = workers()
+        stack.enter_context(example.further_worker(url))
+        sleep_until(2 / 3)
+        example.kill_current_leader()
+        until(lambda: workers() - earlier and has_tried_each(4))  # One more than its attempts.
+        sleep_until(1)
+        model.status, returned = 200, time.monotonic()
+        tasks = [ended(hf, each.id) for chat in chats for each in hf.tasks.list(session_id=chat.id)]
+
+    assert [task.status for task in tasks] == ["succeeded"] * count
+    for i, chat in enumerate(chats):
+        assert chat.texts() == chat.thread() == [f"Question {i}", f"re: Question {i}"]
+    first, last = (choose(model.answered_at) - returned for choose in (min, max))
+    print(
+        f"{count} questions, down for {returned - began:.0f} s: "
+        f"{len(model.requests) - len(model.answered_at)} refused requests and "
+        f"{len(model.answered_at)} answers, from {first:.1f} to {last:.1f} s after the return; "
+        f"tasks by attempt: {dict(Counter(task.attempt for task in tasks))}"
+    )
