@@ -5,13 +5,13 @@ import logging
 import math
 import re
 from collections import deque
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from datetime import UTC, datetime, timedelta
 
 import pytest
 
 from fake import ok, problem
-from holdfast_client import Fail, InvalidArgument, Release, TaskError, flag_outage
+from holdfast_client import Fail, InvalidArgument, Release, StepFailed, TaskError, flag_outage
 from holdfast_client._background import printing
 from steps_lib import throw
 from worker_lib import LEAVE, OF_A_TASK, StatusError, caused, row, start
@@ -344,12 +344,26 @@ async def test_rule_14_a_failure_is_printed_without_any_message(
     head, *frames = capsys.readouterr().err.splitlines()
     assert head == (
         'holdfast-client: attempt 1 of task t (agent a) failed, see "holdfast task get t": '
-        + ("StepFailed, caused by " if in_step else "")
-        + "StatusError 400 invalid_prompt, caused by StatusError, caused by Odd , "
+        "StatusError 400 invalid_prompt, caused by StatusError, caused by Odd , "
         "caused by ConnectionResetError ECONNRESET"
     )
     names = [re.fullmatch(rf"    at (\S+) \({re.escape(__file__)}:\d+\)", f)[1] for f in frames]
-    assert names == (["handle"] if in_step else ["call"] * 4 + ["handle"])
+    assert names == ["call"] * 4 + ["<lambda>" if in_step else "handle"]
+
+
+async def test_rule_14_a_caught_failure_of_a_step_and_a_refused_outcome_are_printed(
+    fake, unconfigured, capsys
+):
+    async def handle(task):
+        with suppress(StepFailed):
+            await task.step("s", lambda _: {}["secret"])
+        return math.nan
+
+    with unconfigured():
+        w = await start(fake, handler=handle)
+        await w.poll(task(max_attempts=1))
+        await fake.tick()
+    assert re.findall(r'get t": (.*)', capsys.readouterr().err) == ["KeyError", "InvalidArgument"]
 
 
 @pytest.mark.parametrize("name", ["", "holdfast_client"])

@@ -1,4 +1,4 @@
-"""Prints the failures of handlers in a program that has not configured logging.
+"""Prints the failures of tasks in a program that has not configured logging.
 
 The text never includes a message. Providers quote prompts in their messages, and erasing a user
 does not reach the logs.
@@ -26,6 +26,7 @@ _printed_at: deque[float] = deque(maxlen=MOST_PER_MINUTE)  # For all workers of 
 
 
 def print_failure(task: TaskRow, error: BaseException) -> None:
+    """For the background thread."""
     is_configured = logger.handlers != [NULL_HANDLER] or logging.root.handlers
     if is_configured or not logger.isEnabledFor(logging.ERROR) or sys.stderr is None:
         return

@@ -163,7 +163,9 @@ class Run:
         if error is not None and not is_cancelled and not isinstance(error, Release):
             is_final = outcome.is_final or self.effects._has_raised(error)
             outage_delay_ms = None if is_final else self.outage_delay_ms(error)
-            print_failure(self.row, error)
+            # The cause of a StepFailed was printed when it occurred, unless it is replayed.
+            if not (isinstance(error, StepFailed) and error.__cause__ is not None):
+                print_failure(self.row, error)
             if outage_delay_ms is not None and self._is_waiting:
                 logger.warning("task %r still waits for its provider: %r", self.row.id, error)
                 error = Release(outage_delay_ms)
@@ -184,6 +186,7 @@ class Run:
             await self.commit(self, [*effects, end] if error is None else [end])
         except Exception as refusal:
             logger.warning("the outcome of task %r was rejected: %s", self.row.id, refusal)
+            print_failure(self.row, refusal)
             is_final = not isinstance(refusal, HoldfastError) or refusal.status in NEVER_STORED
             await self._fail(refusal, is_final=is_final and error is None)
 
@@ -202,6 +205,7 @@ class Run:
         except HoldfastError as refusal:
             outcome = outcome_of_refusal(f"wait {wait.name!r}", refusal)
             logger.error("task %r failed: %s", self.row.id, outcome.error)
+            print_failure(self.row, outcome.error or refusal)
             await self._fail(outcome.error or refusal, is_final=outcome.is_final)
 
     async def send(self, operation: Operation) -> None:

@@ -35,6 +35,7 @@ from .endings import (
 )
 from .history import FAILURE, History
 from .order import Order, Turn
+from .printing import print_failure
 from .records import read_records, write_record
 from .retries import OPTIONS, Retries
 from .run import LONGEST_MESSAGE, Run
@@ -330,6 +331,8 @@ class Steps:
         with self._run.mutex:
             if self._ending is not None:
                 logger.warning("step %r of task %r also failed", step.name, row.id, exc_info=error)
+            if is_final or self._ending is not None:  # Otherwise the end of the run prints it.
+                thread.soon(print_failure, row, error)
             if not is_final:
                 self._end(Outcome(error=error))
             if failure is None or self._run.is_abandoned or self._run.has_returned:
