@@ -321,9 +321,9 @@ def test_an_answer_survives_the_death_of_the_leader(example, model):
 
 
 def test_each_question_is_answered_once_after_an_outage(example, model):
-    """HOLDFAST_OUTAGE_SECONDS and HOLDFAST_OUTAGE_QUESTIONS enlarge it. -s shows its figures."""
-    seconds = float(os.environ.get("HOLDFAST_OUTAGE_SECONDS") or 0)
-    count = int(os.environ.get("HOLDFAST_OUTAGE_QUESTIONS") or 6)
+    """OUTAGE_SECONDS and OUTAGE_QUESTIONS enlarge it. -s shows its figures."""
+    seconds = float(os.environ.get("OUTAGE_SECONDS") or 0)
+    count = int(os.environ.get("OUTAGE_QUESTIONS") or 6)
     hf, url = example.hf, f"http://127.0.0.1:{model.server_port}/v1"
 
     def has_tried_each(times):
@@ -336,6 +336,7 @@ def test_each_question_is_answered_once_after_an_outage(example, model):
     def workers():
         return {each.id for each in hf.agents.instances("langgraph")}
 
+    until(lambda: hf.agents.get("langgraph"))  # The first worker has registered.
     model.status, model.echoes = 529, True
     with ExitStack() as stack:
         stack.enter_context(example.further_worker(url))
