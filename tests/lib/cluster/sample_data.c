@@ -121,6 +121,10 @@ static const struct request level_2_requests[] = {
     {200, "POST", "/tasks/failed/fail", NULL, JSON,
      "{\"epoch\":0,\"retry\":false,\"error\":{\"type\":\"e\",\"message\":\"m\"}}"},
     {200, "POST", "/tasks/cancelled/cancel", NULL, NULL, NULL},
+    /* Only later versions count this wait. Their state must equal that of the earlier ones. */
+    {201, "POST", "/tasks", NULL, JSON, "{\"tasks\":[{\"id\":\"down\",\"agent_id\":\"idle\"}]}"},
+    {200, "POST", "/tasks/down/fail", NULL, JSON,
+     "{\"epoch\":0,\"delay_ms\":86400000,\"error\":{\"type\":\"outage\"}}"},
     {201, "PUT", "/schedules/daily", NULL, JSON,
      "{\"cron\":\"0 9 * * mon-fri\",\"time_zone\":\"Europe/Berlin\",\"paused\":true,"
      "\"task\":{\"agent_id\":\"idle\",\"payload\":{\"kind\":\"daily\"}}}"},
