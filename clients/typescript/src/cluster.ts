@@ -1,10 +1,11 @@
 // What all calls of one client share.
 import { InvalidArgument, messageOf } from './errors.js'
+import { FailureLog } from './failure-log.js'
 import { Gate } from './gate.js'
 import { uuidMaker } from './ids.js'
 import { checkOptions, endpointsOf, type HoldfastOptions, type Platform, type TokenSource } from './settings.js'
 import type { Transport } from './transport.js'
-import type { Consistency } from './types.js'
+import type { Consistency, Task } from './types.js'
 import { userAgentHeader } from './version.js'
 
 export class Cluster {
@@ -26,6 +27,7 @@ export class Cluster {
   readonly aroundRequest: HoldfastOptions['aroundRequest']
   readonly aroundHandler: HoldfastOptions['aroundHandler']
   readonly #onError: HoldfastOptions['onError']
+  readonly #failures = new FailureLog()
   /** The index of the endpoint at which calls begin. */
   current: number
   /** The highest that a response has shown. */
@@ -64,6 +66,12 @@ export class Cluster {
   /** Reports a problem that must not go unnoticed, so it is printed if there is no `onError`. */
   warn(error: Error): void {
     if (this.#onError === undefined) console.warn(`holdfast-client: ${error.message}`)
+    else this.report(error)
+  }
+
+  /** Reports why a task's attempt or step has failed. Without `onError`, a summary is printed. */
+  reportFailure(error: unknown, task: Task): void {
+    if (this.#onError === undefined) this.#failures.print(error, task)
     else this.report(error)
   }
 

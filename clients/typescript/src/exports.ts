@@ -2,6 +2,7 @@
 export type { Agents, BulkOptions } from './agents.js'
 export type { AppendOptions, CutOptions, ItemOptions } from './builders.js'
 export type { Reply } from './call.js'
+export { flagOutage } from './causes.js'
 export type { ChildOutcome, NewChild } from './children.js'
 export type { Client } from './client.js'
 export type { Draft, DraftOptions } from './draft.js'

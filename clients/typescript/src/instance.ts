@@ -5,6 +5,7 @@ import { HoldfastError, isAbsence, isRefusal } from './errors.js'
 import { withQuery, write, type Operation } from './operation.js'
 import { Run, sendEnd, type RunContext } from './run.js'
 import type { Slots } from './slots.js'
+import { SUSPECT_DELAY_MS } from './suspects.js'
 import type { StopReason } from './task-errors.js'
 import { Backoff, UPGRADE_CHECK_MS, now, sleep } from './time.js'
 import type { PollResult, Task } from './types.js'
@@ -17,7 +18,7 @@ export const DEFAULT_TTL_MS = 15_000
 // A frozen node is noticed only after the wait, so polls wait longer only if the application has chosen a longer lease.
 const USUAL_WAIT_MS = 2000
 const LONGEST_WAIT_MS = 30_000
-// The return of a stopped handler wakes no poll, so polls are short while there is one.
+// Neither the return of a stopped handler nor the end of an isolation wakes a poll, so polls are short before these.
 const SHORT_WAIT_MS = 200
 // With 256 completions of this many characters, a poll stays below 4 MiB.
 const LONGEST_COMPLETION = 4096
@@ -101,7 +102,7 @@ export class Instance {
   /** Takes no more tasks, and releases those that have not started. */
   drain(): void {
     this.#isDraining = true
-    for (const run of this.#active) if (this.#context.slots.withdraw(run)) this.#decline(run)
+    for (const run of this.#active) if (this.#context.slots.withdraw(run)) void this.#decline(run)
   }
 
   stopAll(reason: StopReason): void {
@@ -140,6 +141,7 @@ export class Instance {
 
   #waitTime(): number {
     if (this.#completions.size > 0) return 0 // Only the response acknowledges them.
+    if (this.#context.suspects.isIsolating) return SHORT_WAIT_MS
     if ([...this.#active].some((run) => run.stop_reason !== undefined)) return SHORT_WAIT_MS
     const { ttl_ms } = this.#context.registration
     return Math.min(Math.floor(ttl_ms / 3), ttl_ms > DEFAULT_TTL_MS ? LONGEST_WAIT_MS : USUAL_WAIT_MS)
@@ -148,7 +150,8 @@ export class Instance {
   #nextPoll(): Poll {
     const sent_at = now()
     const most = sent_at < this.#limited_until ? OLD_MOST_TAKEN : MOST_HELD
-    const take = this.#isDraining ? 0 : Math.min(Math.max(this.#capacity - this.#active.size, 0), most)
+    const isPaused = this.#isDraining || this.#context.suspects.isIsolating
+    const take = isPaused ? 0 : Math.min(Math.max(this.#capacity - this.#active.size, 0), most)
     const wait_ms = this.#waitTime()
     this.#isPollDue = wait_ms === 0
 
@@ -247,8 +250,10 @@ export class Instance {
     this.runs.add(run)
     this.#holding.set(row.id, run)
     this.#active.add(run)
-    if (this.#isDraining) this.#decline(run)
-    else this.#context.slots.request(run, () => this.#start(run))
+    const { slots, suspects } = this.#context
+    if (this.#isDraining) void this.#decline(run)
+    else if (suspects.admit(row)) slots.request(run, () => this.#start(run))
+    else suspects.noteRelease(this.#decline(run, SUSPECT_DELAY_MS))
   }
 
   #start(run: Run): void {
@@ -259,14 +264,15 @@ export class Instance {
     void run.execute(onReturn).then(() => this.#finish(run))
   }
 
-  #decline(run: Run): void {
+  async #decline(run: Run, delay_ms?: number): Promise<void> {
     this.#active.delete(run)
-    void run.decline().then(() => this.#finish(run))
+    await run.decline(delay_ms)
+    this.#finish(run)
   }
 
   #stop(run: Run, reason: StopReason): void {
     run.stop(reason)
-    if (this.#context.slots.withdraw(run)) this.#decline(run)
+    if (this.#context.slots.withdraw(run)) void this.#decline(run)
   }
 
   /** Stops the run, and leaves it out of further polls. */
@@ -283,6 +289,7 @@ export class Instance {
   #finish(run: Run): void {
     this.#forget(run)
     this.runs.delete(run)
+    this.#context.suspects.noteEnd(run.row)
     this.#context.onProgress()
   }
 }

@@ -2,18 +2,21 @@
 import * as is from './arguments.js'
 import { pathOf } from './builders.js'
 import { call } from './call.js'
+import { explainedMessageOf } from './causes.js'
 import { DEEPEST_RESULT, EFFECTS_KEPT } from './child-rows.js'
 import type { ChildOutcome, NewChild } from './children.js'
 import type { Client } from './client.js'
 import type { Cluster, Scope } from './cluster.js'
 import type { Completions } from './completions.js'
 import { Draft, type DraftOptions } from './draft.js'
-import { Fenced, HoldfastError, InvalidArgument, isInvalidRequest, messageOf } from './errors.js'
+import { Fenced, HoldfastError, InvalidArgument, isInvalidRequest } from './errors.js'
 import { runInside } from './hooks.js'
 import { repeatable, write, type Operation } from './operation.js'
+import { OUTAGE_TYPE, readWaitingTime, waitAfter, type OutageWait } from './outages.js'
 import type { RunningStep } from './step-body.js'
 import { failureAfterRefusal, labelOf, misuse, type StepOptions } from './step-rules.js'
 import { STEPS, Steps, type Ending, type Suspension } from './steps.js'
+import type { Suspects } from './suspects.js'
 import {
   Fail,
   HandlerStuck,
@@ -86,6 +89,8 @@ export interface RunContext {
   /** Completes a task without effects, in the next poll if possible. */
   complete(run: Run, end: Operation): Promise<void>
   describeError?: (error: unknown, task: Task) => ErrorFields
+  outage_ms: number
+  suspects: Suspects
   /** Aborts when the worker sends nothing more. */
   silenced: AbortSignal
   /** The worker is closing, and begins no more steps. */
@@ -127,6 +132,8 @@ export class Run {
   /** Ends the wait for the handler. */
   #leaveHandler: ((outcome: undefined) => void) | undefined
   #steps: Steps | undefined
+  /** How long the task had waited for its provider when this run began. Undefined if it was not waiting. */
+  #waited_ms: number | undefined
 
   constructor(
     context: RunContext,
@@ -188,8 +195,33 @@ export class Run {
     return undefined
   }
 
-  /** Calls `onReturn` when the handler has returned, and resolves when the end was answered. Never rejects. */
+  get #mayBeWaiting(): boolean {
+    return this.#context.outage_ms > 0 && this.row.attempt > 1
+  }
+
+  /** Resolves when the handler may start, or when the run is stopped. Never rejects. */
+  async #prepare(): Promise<void> {
+    const { cluster, suspects } = this.#context
+    const signal = this.#signal()
+    try {
+      if (this.#mayBeWaiting) this.#waited_ms = await readWaitingTime(cluster, this.row, signal)
+    } catch (error) {
+      if (!signal.aborted) cluster.report(error)
+    }
+    if (!suspects.isChosen(this.row)) return
+    await cluster.nextTurn() // The worker first releases the other suspects of the same poll.
+    await suspects.untilAlone(signal)
+  }
+
+  /** Calls `onReturn` when the run's slot is free, and resolves when the nodes have acknowledged its end. Never rejects. */
   async execute(onReturn: () => void): Promise<void> {
+    if (this.#mayBeWaiting || this.#context.suspects.isChosen(this.row)) {
+      await this.#prepare()
+      if (this.stop_reason !== undefined) {
+        onReturn()
+        return this.decline()
+      }
+    }
     this.state = 'running'
     const returned = await this.#callHandler()
     if (this.#steps) await this.#steps.close(returned !== undefined)
@@ -197,7 +229,8 @@ export class Run {
     if ('error' in outcome && (this.stop_reason ?? 'ended') === 'ended') {
       // The cause of a StepFailed was reported when it occurred.
       const { error } = outcome
-      if (!(error instanceof Release || error instanceof StepFailed)) this.#context.cluster.report(error)
+      if (!(error instanceof Release || error instanceof StepFailed))
+        this.#context.cluster.reportFailure(error, this.row)
     }
     if (this.#steps?.ending) this.stop('ended')
     this.state = 'ending'
@@ -214,10 +247,10 @@ export class Run {
   }
 
   /** Gives back a task whose handler has not started. Never rejects. */
-  async decline(): Promise<void> {
+  async decline(delay_ms?: number): Promise<void> {
     this.state = 'ending'
     if (this.#isAbandoned) return
-    const release = this.#request('release', {})
+    const release = this.#request('release', { delay_ms })
     await this.#context.completions.send([release]).catch((error: unknown) => this.#endAfterRefusal(error))
   }
 
@@ -303,6 +336,7 @@ export class Run {
       isAbandoned: () => this.#isAbandoned,
       isLeaving: () => this.#context.isLeaving(),
       describe: (error) => this.#describe(error),
+      waitsAfter: (error) => this.#waitAfter(error) !== undefined,
       stop: (reason) => this.stop(reason),
     })
     if (this.state === 'ending') void this.#steps.close(true)
@@ -366,8 +400,22 @@ export class Run {
     }
   }
 
+  /** Undefined unless the error makes the task wait for its provider. */
+  #waitAfter(error: unknown): OutageWait | undefined {
+    const steps = this.#steps
+    if (steps?.isStepRetried) return undefined
+    return waitAfter(error, {
+      outage_ms: this.#context.outage_ms,
+      waited_ms: steps?.hasProgressed ? undefined : this.#waited_ms,
+      isLastAttempt: steps?.isLastAttempt ?? this.row.attempt >= this.row.max_attempts,
+    })
+  }
+
   #endAfter(error: unknown): Promise<void> {
     if (this.stop_reason === 'cancelled') return this.#send(this.#request('release', {}))
+    const wait = this.#waitAfter(error)
+    if (wait?.request === 'fail') return this.#fail(error, wait)
+    if (wait) return this.#context.completions.send([this.#request('release', { delay_ms: wait.delay_ms })])
     // A step can have more attempts than its task. Its stored failure has lowered the task's `attempt` to 1.
     const isReleased = error instanceof Release || (this.#steps?.isStepRetried && this.row.max_attempts === 1)
     return isReleased ? this.#send(this.#request('release', { delay_ms: this.#delayAfter(error) })) : this.#fail(error)
@@ -380,10 +428,13 @@ export class Run {
     return backoff_ms === undefined ? own_ms : Math.max(backoff_ms, own_ms ?? 0)
   }
 
-  /** A task that was merely dropped would come again for ever, so the attempt has to fail. */
+  /** Fails the attempt. If the worker only dropped the task, each poll would deliver it again. */
   async #endAfterRefusal(error: unknown): Promise<void> {
-    if (this.#context.silenced.aborted) return
-    this.#context.cluster.report(error)
+    const { cluster, silenced } = this.#context
+    if (silenced.aborted) return
+    // Only a task's epoch has a `reason`. That attempt has already ended in another way, so it is not printed.
+    if (error instanceof Fenced && error.reason) cluster.report(error)
+    else cluster.reportFailure(error, this.row)
     await this.#fail(this.convertRefusal?.(error) ?? error)
   }
 
@@ -394,7 +445,7 @@ export class Run {
       const name = (Object(error) as { name?: unknown }).name
       const { type, message } = describeError?.(error, this.row) ?? {
         type: typeof name === 'string' ? name : 'Error',
-        message: messageOf(error),
+        message: explainedMessageOf(error),
       }
       return { type: type?.slice(0, LONGEST_MESSAGE), message: message?.slice(0, LONGEST_MESSAGE) }
     } catch (failure) {
@@ -417,13 +468,15 @@ export class Run {
     }
   }
 
-  /** Never rejects. */
-  async #fail(cause: unknown): Promise<void> {
+  /** With `wait`, the failure begins the task's wait for its provider. Never rejects. */
+  async #fail(cause: unknown, wait?: OutageWait): Promise<void> {
     const { cluster, silenced } = this.#context
     const retry = this.#unstorable && this.#unstorable.error === cause ? false : undefined
-    const choices = { retry: cause instanceof Fail ? cause.retry : retry, delay_ms: this.#delayAfter(cause) }
+    const delay_ms = wait ? Math.max(wait.delay_ms, this.#steps?.backoff_ms ?? 0) : this.#delayAfter(cause)
+    const choices = { retry: cause instanceof Fail ? cause.retry : retry, delay_ms }
+    const described = this.#describe(cause)
     const backoff = new Backoff()
-    let fields: object = { error: this.#describe(cause), ...choices }
+    let fields: object = { error: wait ? { ...described, type: OUTAGE_TYPE } : described, ...choices }
     if (this.row.steps || this.#steps) {
       const isFinal = choices.retry === false || this.#getSteps().isLastAttempt
       if (isFinal && (await this.#failWithReset(fields))) return

@@ -58,6 +58,8 @@ export interface StepHost {
   /** The worker is closing, and begins no more steps. */
   isLeaving(): boolean
   describe(error: unknown): ErrorFields | undefined
+  /** Whether the task will wait for its provider if this error ends the run. */
+  waitsAfter(error: unknown): boolean
   stop(reason: StopReason): void
 }
 
@@ -116,6 +118,11 @@ export class Steps {
     return body?.row === this.#host.row && body.isExecuting ? body : undefined
   }
 
+  /** This run has stored a record, which gives the task its attempts back and ends a wait for its provider. */
+  get hasProgressed(): boolean {
+    return this.#store.hasProgressed
+  }
+
   /** Attempts count from the last progress. */
   get isLastAttempt(): boolean {
     const { attempt, max_attempts } = this.#host.row
@@ -130,6 +137,10 @@ export class Steps {
   async history(): Promise<StepHistory> {
     await this.#load()
     return this.#store.history
+  }
+
+  waitsAfter(error: unknown): boolean {
+    return this.#host.waitsAfter(error)
   }
 
   warn(error: Error): void {
@@ -432,12 +443,14 @@ export class Steps {
     if (error instanceof Release || error instanceof RunEnded) return this.#end({ error })
     if (error !== undefined && error === invalidEffect)
       return this.#end({ error: misuse(`${labelOf('step', name)} has an invalid effect: ${messageOf(error)}`, error) })
+    // An outage is not stored as a failure of the step, unless the step has its own retry policy.
+    if (options === undefined && this.waitsAfter(error)) return this.#end({ error })
     const count = this.#store.history.failuresOf(name) + 1
     const isCounted = options !== undefined || count > 1 || this.#hasBranched || forbidsRetry(error)
     const isLast = isCounted ? count >= (options?.max_attempts ?? row.max_attempts) : this.isLastAttempt
     const final = isLast || forbidsRetry(error)
     // The run reports only the error that ends it.
-    if (final || this.#isOver) cluster.report(error)
+    if (final || this.#isOver) cluster.reportFailure(error, row)
     if (!final) this.#end({ error })
     if (!final && !isCounted) return this.#interruption()
     const failure = new StepFailed(name, describe(error) ?? {}, { cause: error })
@@ -476,7 +489,7 @@ export class Steps {
     const final = count >= row.max_attempts
     await this.#storeFailure(failure, { final, discarded: true })
     if (!final) return this.#backOff(count, error)
-    cluster.report(error)
+    cluster.reportFailure(error, row)
     this.ending = { error: failure }
   }
 }

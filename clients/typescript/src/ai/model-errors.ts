@@ -1,12 +1,12 @@
 // Finds the error behind an `error` chunk, which has only a text, and decides whether another attempt can help.
 import { RetryError, streamText, type LanguageModel } from 'ai'
 
+import { outageOf, retryAfterOf, withOutage } from '../causes.js'
 import { messageOf } from '../errors.js'
 import { Fail, Release } from '../task-errors.js'
 
 /** The text of every `error` chunk, unless the application chooses another. */
 const MASKED = 'An error occurred.'
-const MAX_RETRY_DELAY_MS = 60_000
 /** The SDK raises these before it calls a model, and would raise them again. */
 const FINAL_ERRORS = [
   'AI_InvalidArgumentError',
@@ -67,21 +67,15 @@ export function watchModelErrors(): void {
 
 export const causeIn = (chunks: object): unknown => firstErrors.get(chunks)
 
-function retryDelayOf({ responseHeaders }: ModelError): number | undefined {
-  const header = responseHeaders?.['retry-after'] ?? ''
-  const delay_ms = 1000 * Number(header) || Date.parse(header) - Date.now()
-  return delay_ms > 0 ? Math.ceil(Math.min(delay_ms, MAX_RETRY_DELAY_MS)) : undefined
-}
-
-/** The exception that ends the attempt. `errorText` is that of the `error` chunk, if there was one. */
+/** The exception that ends the attempt. It is flagged if its cause is. `errorText` is that of the `error` chunk, if there was one. */
 export function exceptionFor(cause: unknown, errorText?: string): unknown {
   if (cause instanceof Fail || cause instanceof Release) return cause
   const error = Object(RetryError.isInstance(cause) ? cause.lastError : cause) as ModelError
   // The SDK also marks a response that broke after status 200 as not retryable.
   const isFinal = (error.isRetryable === false && error.statusCode !== 200) || FINAL_ERRORS.includes(error.name ?? '')
-  const delay_ms = retryDelayOf(error)
+  const delay_ms = retryAfterOf(error.responseHeaders) || undefined
   if (errorText === undefined && !isFinal && delay_ms === undefined) return cause
   const message = errorText === undefined || (errorText === MASKED && cause) ? messageOf(cause) : errorText
   const exception = new Fail(message, isFinal ? { retry: false, cause } : { delay_ms, cause })
-  return Object.assign(exception, { name: error.name ?? 'Error' })
+  return withOutage(Object.assign(exception, { name: error.name ?? 'Error' }), outageOf(cause))
 }

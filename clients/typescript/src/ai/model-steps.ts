@@ -1,4 +1,5 @@
 // One call of a model as a step. It uses only what all versions of the SDK's provider interface have in common.
+import { flagOutage } from '../causes.js'
 import type { RunningTask } from '../run.js'
 import { stepsOf } from '../steps.js'
 import { StepFailed } from '../task-errors.js'
@@ -75,7 +76,7 @@ async function modelStep<Value extends Part[] | { content: Part[] }>(
       return encode(withNotes(value, notes))
     } catch (error) {
       stopper.abort(error)
-      throw exceptionFor(error)
+      throw flagOutage(exceptionFor(error))
     } finally {
       for (const stopListening of listeners) stopListening()
     }
