@@ -9,7 +9,7 @@ import { test } from 'node:test'
 import { needsNode } from '../lib/integrations.js'
 import { PACKAGE } from '../lib/project.js'
 
-const FILES = ['ai', 'ai-durable', 'ai-express', 'ai-failures', 'ai-model', 'ai-pages']
+const FILES = ['ai', 'ai-durable', 'ai-express', 'ai-failures', 'ai-model', 'ai-outages', 'ai-pages']
 const hooks = new URL('../ai-versions/hooks.js', import.meta.url)
 const manifestOf = (folder) => JSON.parse(readFileSync(join(PACKAGE, folder, 'package.json')))
 const versionOf = (end) => manifestOf(`test/ai-versions/node_modules/ai-${end}`).version

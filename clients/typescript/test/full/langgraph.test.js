@@ -3,13 +3,13 @@
 import assert from 'node:assert/strict'
 import { Hash, createHash, randomBytes } from 'node:crypto'
 
-import { Fenced, safeId } from 'holdfast-client'
+import { Fenced, flagOutage, safeId } from 'holdfast-client'
 
 import { Holdfast as WebHoldfast } from '../../dist/esm/index.js'
 import { Cluster, rounds, until } from '../lib/cluster.js'
 import { ODD_NAMES, emptyClient, erase, gate, recordInto, runTask } from '../lib/integrations.js'
 import { all, load, skip, test } from '../lib/langgraph.js'
-import { runPage } from '../lib/page.js'
+import { evaluate, excerptOf, runPage } from '../lib/page.js'
 import { DAY, suspended } from '../lib/steps.js'
 
 const MiB = 2 ** 20
@@ -59,9 +59,33 @@ async function measuredClient() {
 }
 
 test('the code of the page runs', async () => {
-  const [first, second, thread, ...more] = await runPage('langgraph', cluster)
+  const before = 'const model = { invoke: async (all) => ({ role: "ai", content: `I have read ${all.length}.` }) }'
+  const [first, second, thread, ...more] = await runPage('langgraph', cluster, { before })
   assert.deepEqual([first, second, more], ['I have read 1.', 'I have read 3.', []])
   assert.match(thread, /^chat-7 ada 2\d{3}-/)
+})
+
+test("the page's worker outlasts a provider that is down and then hangs, and does not repeat a paid tool", async () => {
+  const hf = await emptyClient(cluster, { onError() {} })
+  const down = () => Promise.reject(Object.assign(new Error('Overloaded'), { status: 529 }))
+  // As LangChain's models do, it does not throw the signal's reason.
+  const hang = (signal) =>
+    new Promise((_, reject) => signal.addEventListener('abort', () => reject(new Error('AbortError'))))
+  const replies = [down, hang, down, async () => ({ role: 'ai', content: 'back' })]
+  const model = { invoke: (_, { signal }) => replies.shift()(signal) }
+  let payments = 0
+  const pay = () => ({ messages: [`payment ${++payments}`] })
+  const code = (
+    excerptOf('langgraph', 'async function', 'const config') + excerptOf('langgraph', 'const worker', 'const turn')
+  )
+    .replace('300_000', 500)
+    .replace(".addEdge(START, 'model')", ".addNode('pay', pay).addEdge(START, 'pay').addEdge('pay', 'model')")
+  const names = { HoldfastSaver, MessagesAnnotation, START, StateGraph, flagOutage, model, pay }
+  const worker = evaluate(code, 'worker', hf, names)
+  await hf.tasks.create({ id: 't', agent_id: 'assistant', session_id: 'chat', payload: 'Hello', max_attempts: 2 })
+  const { result } = await hf.tasks.wait('t')
+  await worker.close()
+  assert.deepEqual([result, payments], ['back', 1])
 })
 
 test('a message that is changed in place is saved', async () => {
@@ -609,7 +633,9 @@ test('erasing a user leaves nothing of the thread, also of runs that named no us
 test('deleteIdle deletes the old threads, and can be repeated after a failure', async () => {
   let deletions = 0
   const failSecond = (url, init) =>
-    init.method === 'DELETE' && !String(url).includes('/clocks/') && ++deletions === 2 ? Response.json({}, { status: 400 }) : fetch(url, init)
+    init.method === 'DELETE' && !String(url).includes('/clocks/') && ++deletions === 2
+      ? Response.json({}, { status: 400 })
+      : fetch(url, init)
   const hf = await emptyClient(cluster, { fetch: failSecond })
   const saver = new HoldfastSaver(hf)
   await put(saver, threadOf('old'), { text: 'x'.repeat(2000) })

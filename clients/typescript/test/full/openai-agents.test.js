@@ -4,15 +4,16 @@ import assert from 'node:assert/strict'
 import { randomInt } from 'node:crypto'
 import { test as anyTest } from 'node:test'
 
+import { flagOutage } from 'holdfast-client'
 import { HoldfastSession } from 'holdfast-client/openai-agents'
 
 import { Cluster, rounds, until } from '../lib/cluster.js'
 import { ODD_NAMES, emptyClient, erase, needsNode, recordInto, runTask } from '../lib/integrations.js'
-import { runPage } from '../lib/page.js'
+import { evaluate, excerptOf, runPage } from '../lib/page.js'
 
 const skip = needsNode(20)
 const test = (name, body) => anyTest(name, { skip }, body)
-const { MemorySession, RunState, run } = skip ? {} : await import('@openai/agents-core')
+const { MemorySession, RunState, Runner, run } = skip ? {} : await import('@openai/agents-core')
 const { fakeAgent, said } = skip ? {} : await import('../lib/fake-agent.js')
 const cluster = skip || (await Cluster.start())
 
@@ -22,6 +23,24 @@ const numbered = (count) => Array.from({ length: count }, (_, i) => said(String(
 test('the code of the page runs', async () => {
   const before = "import { fakeAgent } from './test/lib/fake-agent.js'; const agent = fakeAgent()"
   assert.deepEqual(await runPage('openai-agents', cluster, { before }), ['I have read 3.', 'I have read 5.'])
+})
+
+test("the page's worker waits for its provider, but not after a tool has started", async () => {
+  const hf = await emptyClient(cluster, { onError() {} })
+  const requests = { hello: 0, look: 0 }
+  let payments = 0
+  function onRequest(input) {
+    const count = ++requests[input[0].content]
+    if (input.length > 1) payments++ // The request has a tool's result.
+    if (input[0].content === 'hello' ? count <= 3 : count > 1) throw Object.assign(new Error('down'), { status: 529 })
+  }
+  const code = `const hf = new Holdfast()\n${excerptOf('openai-agents', 'async function answer', 'const turn')}`
+  const worker = evaluate(code, 'worker', hf, { HoldfastSession, Runner, flagOutage, agent: fakeAgent({ onRequest }) })
+  const ids = Object.keys(requests)
+  await hf.tasks.create(ids.map((id) => ({ id, agent_id: 'assistant', session_id: id, payload: id, backoff_ms: 1 })))
+  const [hello, look] = await Promise.all(ids.map((id) => hf.tasks.wait(id)))
+  await worker.close()
+  assert.deepEqual([hello.status, look.status, payments, requests], ['succeeded', 'failed', 1, { hello: 4, look: 4 }])
 })
 
 test('the runner leaves the same history as with a MemorySession', async () => {
