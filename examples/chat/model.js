@@ -6,7 +6,10 @@ import { Fail } from 'holdfast-client'
 const { MODEL_URL, MODEL, MODEL_KEY } = process.env
 export const model = MODEL_URL ? remote : fake
 
-async function* remote(messages, signal) {
+async function* remote(messages, stop) {
+  const limit = new AbortController() // A provider that hangs counts as unavailable after five minutes.
+  setTimeout(() => limit.abort(new DOMException('the model did not finish in time', 'TimeoutError')), 300_000).unref()
+  const signal = AbortSignal.any([stop, limit.signal])
   const url = MODEL_URL.replace(/(\/chat\/completions)?\/?$/, '/chat/completions')
   const headers = { 'Content-Type': 'application/json', ...(MODEL_KEY && { Authorization: `Bearer ${MODEL_KEY}` }) }
   const body = JSON.stringify({ model: MODEL, messages, stream: true })
@@ -14,18 +17,16 @@ async function* remote(messages, signal) {
     throw new Error("the model's server cannot be reached", { cause })
   })
   if (!response.ok) {
-    console.error(await response.text()) // The user sees the error's message, so the details go only to the log.
-    const retry = response.status === 429 || response.status >= 500
-    const after = response.headers.get('Retry-After') // Seconds, or a date.
-    const wait_ms = Math.ceil(isNaN(after) ? Date.parse(after) - Date.now() : 1000 * after)
-    const delay_ms = retry && wait_ms > 0 ? Math.min(wait_ms, 3600_000) : undefined
-    throw new Fail(`the model's server returned status ${response.status}`, { retry, delay_ms })
+    const cause = { status: response.status, headers: response.headers, message: await response.text() }
+    console.error(cause.message) // The user sees the error's message, so the details go only to the log.
+    const retry = [408, 429].includes(cause.status) || cause.status >= 500
+    throw new Fail(`the model's server returned status ${cause.status}`, { retry, cause })
   }
   const events = response.body.pipeThrough(new TextDecoderStream()).pipeThrough(new EventSourceParserStream())
   for await (const { data } of events) {
     if (data === '[DONE]') return
     const { choices, error } = JSON.parse(data)
-    if (error) break
+    if (error) throw new Error('the model has reported an error', { cause: error })
     if (choices?.[0]?.delta?.content) yield choices[0].delta.content
     if (choices?.[0]?.finish_reason) return
   }

@@ -1,5 +1,5 @@
 // The assistant. What a handler adds to task.effects is written together with the end of its task, so exactly once.
-import { Holdfast } from 'holdfast-client'
+import { Holdfast, flagOutage } from 'holdfast-client'
 import { model } from './model.js'
 
 const hf = new Holdfast({ onError: (error) => console.error(error.message) })
@@ -21,7 +21,7 @@ async function answer(task) {
     for await (const text of model(messages, task.signal)) draft.add(text)
     if (!draft.parts.join('').trim()) throw new Error('the model returned an empty answer')
   } catch (error) {
-    if (!task.signal.aborted) throw error // After a stop, the half answer is kept.
+    if (!task.signal.aborted) throw flagOutage(error) // After a stop, the half answer is kept.
   }
   const data = { text: draft.parts.join(''), stopped: task.signal.aborted }
   task.effects.sessions.append(task.session_id, [{ id: draft.id, type: 'answer', data }])
@@ -57,6 +57,7 @@ async function digest({ session_id, user_id, effects }) {
 }
 
 const handlers = { answer, remember, digest }
-const worker = hf.worker('assistant', (task) => handlers[task.type](task), { concurrency: 32, ttl_ms: 5000 })
+const options = { concurrency: 32, ttl_ms: 5000, outage_ms: 900_000 }
+const worker = hf.worker('assistant', (task) => handlers[task.type](task), options)
 process.once('SIGTERM', () => worker.close())
 await worker.done

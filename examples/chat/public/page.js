@@ -91,7 +91,8 @@ function Chat({ id, title, events, drafts, tasks, connected, error }) {
       }
     </article>`
   const messages = useMemo(() => html`<div>${events.map(message)}</div>`, [events, tasks]) // Not for each draft frame.
-  const progress = task?.status === 'queued' ? 'Waiting for a worker…' : 'Thinking…'
+  const usual = task?.status === 'queued' ? 'Waiting for a worker…' : 'Thinking…'
+  const progress = task?.error?.type === 'outage' ? 'The model is unavailable. Waiting for it to return…' : usual
   const empty = id
     ? html`<small>${title ? 'No messages yet.' : 'This chat is loading, or is not one of yours.'}</small>`
     : html`<h2>What can I help with?</h2>

@@ -2,16 +2,14 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { chromium } from 'playwright-core'
-
 import { Holdfast } from '../../dist/esm/node.js'
 import { KEEP_IDLE, PATIENCE_MS, takePort, until } from '../../test/lib/cluster.js'
-import { Example } from '../../test/lib/example.js'
+import { Example, launchBrowser } from '../../test/lib/example.js'
 
 const WORD_MS = 100
 const read = (path) => readFileSync(path, 'utf8')
@@ -97,10 +95,7 @@ export class BalancedChat {
     await until(() => example.process.output.includes('server stopped'))
     await until(() => fetch(example.url, { method: 'HEAD' }).catch(() => false))
 
-    const executablePath = process.env.PATH.split(':')
-      .map((folder) => join(folder, 'chromium'))
-      .find(existsSync)
-    this.#browser = await chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic'] })
+    this.#browser = await launchBrowser()
     this.#context = await this.#browser.newContext({ baseURL: example.url, ignoreHTTPSErrors: true })
     this.#context.setDefaultTimeout(PATIENCE_MS)
     await this.#context.addInitScript(recordDrafts)

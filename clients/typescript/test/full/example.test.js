@@ -1,25 +1,16 @@
 // examples/chat in Chromium. The tests share one running example, and follow each other.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { existsSync, readFileSync, readdirSync } from 'node:fs'
+import { readFileSync, readdirSync } from 'node:fs'
 import { createServer } from 'node:net'
-import { join } from 'node:path'
 import { after, test } from 'node:test'
 
 import { Holdfast } from 'holdfast-client'
-import { chromium } from 'playwright-core'
 
 import { takePort, until } from '../lib/cluster.js'
-import { Example, inCheckout, startModel } from '../lib/example.js'
+import { Example, inCheckout, launchBrowser, startModel } from '../lib/example.js'
 
-const executablePath = process.env.PATH.split(':')
-  .map((folder) => join(folder, 'chromium'))
-  .find(existsSync)
-assert.ok(
-  executablePath && existsSync(inCheckout('examples/chat/node_modules')),
-  'run "tools/dev setup --full=clients"',
-)
-const browser = await chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic'] })
+const browser = await launchBrowser()
 const example = new Example()
 const model = await startModel()
 const PORT = await takePort()
@@ -225,13 +216,14 @@ test("a model's error is shown, and an answer that is cut off is written again",
   assert.match((await endsWith(ann, 'question', 'answer'))[1].text, /end$/)
 })
 
-test('the next attempt waits for Retry-After, in seconds or as a date', async () => {
+test('the next attempt waits for Retry-After, in seconds or as a date, up to a minute', async () => {
   for (const after of ['1800', new Date(Date.now() + 1800_000).toUTCString()]) {
     Object.assign(model, { status: 429, headers: { 'retry-after': after } })
     await newChat(ann, 'Hello')
     await until(async () => (await newestTask(ann)).error)
-    const { id, waiting } = await example.hf.tasks.get((await newestTask(ann)).id)
-    assert.ok(Date.parse(waiting.until) > Date.now() + 900_000)
+    const { id, waiting, attempts } = await example.hf.tasks.get((await newestTask(ann)).id)
+    const delay_ms = Date.parse(waiting.until) - Date.parse(attempts[0].ended_at)
+    assert.ok(delay_ms >= 60_000 && delay_ms <= 120_000, `${delay_ms}`)
     await example.hf.tasks.cancel(id)
   }
   model.status = 200

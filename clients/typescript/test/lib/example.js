@@ -2,18 +2,30 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { json } from 'node:stream/consumers'
 
 import { Holdfast } from 'holdfast-client'
+import { chromium } from 'playwright-core'
 
 import { KEEP_IDLE, until } from './cluster.js'
 import { TOP } from './project.js'
 
 export const inCheckout = (path) => join(TOP, path)
+
+export function launchBrowser() {
+  const executablePath = process.env.PATH.split(':')
+    .map((folder) => join(folder, 'chromium'))
+    .find(existsSync)
+  assert.ok(
+    executablePath && existsSync(inCheckout('examples/chat/node_modules')),
+    'run "tools/dev setup --full=clients"',
+  )
+  return chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic'] })
+}
 
 export class Example {
   directory = mkdtempSync(join(tmpdir(), 'holdfast-example.'))
