@@ -8,10 +8,12 @@ client_tests = \
 	clients/python/tests/_sync/test_calls.py \
 	clients/python/tests/_sync/test_conformance.py \
 	clients/python/tests/_sync/test_connections.py \
+	clients/python/tests/test_causes.py \
 	clients/python/tests/test_chat_turn.py \
 	clients/python/tests/test_contract.py \
 	clients/python/tests/test_drafts.py \
 	clients/python/tests/test_histories.py \
+	clients/python/tests/test_outages.py \
 	clients/python/tests/test_silence.py \
 	clients/python/tests/test_step_replay.py \
 	clients/python/tests/test_step_rules.py \
@@ -30,6 +32,7 @@ client_tests = \
 	clients/typescript/test/histories.test.js \
 	clients/typescript/test/hooks.test.js \
 	clients/typescript/test/lock.test.js \
+	clients/typescript/test/outages.test.js \
 	clients/typescript/test/proxies.test.js \
 	clients/typescript/test/search.test.js \
 	clients/typescript/test/silence.test.js \
@@ -48,6 +51,7 @@ clients_tests = \
 	clients/python/tests/full/_async/test_methods.py \
 	clients/python/tests/full/_sync/test_methods.py \
 	clients/python/tests/full/test_children.py \
+	clients/python/tests/full/test_crashes.py \
 	clients/python/tests/full/test_dev_node.py \
 	clients/python/tests/full/test_example.py \
 	clients/python/tests/full/test_failover.py \
@@ -62,6 +66,8 @@ clients_tests = \
 	clients/python/tests/full/test_moving.py \
 	clients/python/tests/full/test_moving_jobs.py \
 	clients/python/tests/full/test_openai_agents.py \
+	clients/python/tests/full/test_outage_pages.py \
+	clients/python/tests/full/test_outage_sdks.py \
 	clients/python/tests/full/test_package.py \
 	clients/python/tests/full/test_pydantic_ai.py \
 	clients/python/tests/full/test_pydantic_ai_conformance.py \
@@ -78,6 +84,7 @@ clients_tests = \
 	clients/typescript/test/full/ai-express.test.js \
 	clients/typescript/test/full/ai-failures.test.js \
 	clients/typescript/test/full/ai-model.test.js \
+	clients/typescript/test/full/ai-outages.test.js \
 	clients/typescript/test/full/ai-pages.test.js \
 	clients/typescript/test/full/ai-silence.test.js \
 	clients/typescript/test/full/ai-versions.test.js \
@@ -88,6 +95,7 @@ clients_tests = \
 	clients/typescript/test/full/children.test.js \
 	clients/typescript/test/full/copilotkit.test.js \
 	clients/typescript/test/full/example-balancer.test.js \
+	clients/typescript/test/full/example-outage.test.js \
 	clients/typescript/test/full/example.test.js \
 	clients/typescript/test/full/express-session.test.js \
 	clients/typescript/test/full/failover.test.js \
@@ -114,6 +122,7 @@ clients_tests = \
 	clients/typescript/test/full/steps.test.js \
 	clients/typescript/test/full/waiting-tasks.test.js \
 	clients/typescript/test/full/worker-batches.test.js \
+	clients/typescript/test/full/worker-outages.test.js \
 	tests/console/full/actions.test.js \
 	tests/console/full/failover.test.js \
 	tests/console/full/questions.test.js \
