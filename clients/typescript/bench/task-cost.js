@@ -3,7 +3,7 @@
 //   task-cost.js CLIENT LEADER URLS TASKS plain|effects
 //
 // Prints, per 1000 tasks: milliseconds of CPU time of the worker, of the client that creates the tasks and of the
-// nodes, then requests, commands, and kB in one node's state.
+// nodes, then requests, commands, and kB in one node's state. The last figure is the worker's tasks per second.
 import { pathToFileURL } from 'node:url'
 
 import { cpuTime, until } from './clock.js'
@@ -33,11 +33,13 @@ const before = await readUsage(endpoints)
 const creator_cpu = await cpuPerTask(async () => {
   for (let left = tasks; left > 0; left -= BATCH) await hf.tasks.create(Array(Math.min(left, BATCH)).fill(TASK))
 })
+const began = performance.now()
 const worker_cpu = await cpuPerTask(async () => {
   const worker = hf.worker(TASK.agent_id, handle, { concurrency: 64 })
   await until(() => started >= tasks)
   await worker.close()
 })
+const rate = (1000 * tasks) / (performance.now() - began)
 
 const cost = growth(before, await readFlushedUsage(endpoints), tasks / 1000)
 const { queued, running } = (await hf.request('GET', `agents/${TASK.agent_id}`)).body
@@ -49,5 +51,6 @@ const figures = [
   cost.requests,
   cost.commands,
   cost.stored_bytes / 1000,
+  rate,
 ]
 console.log(figures.join(' '))

@@ -4,7 +4,7 @@
 
 client=$top/clients/typescript
 rows=("the worker's CPU time, ms" "the creating client's CPU time, ms" "the three nodes' CPU time, ms"
-    requests commands 'stored per node, kB')
+    requests commands 'stored per node, kB' 'tasks per second (not per 1000)')
 
 # measure_cost NAME BUILD CLIENT KIND: one round. The client always talks to the leader, as forwarding costs CPU time.
 measure_cost() {
