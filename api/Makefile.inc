@@ -289,6 +289,7 @@ unit_tests += \
 	tests/unit/api/render/test_render \
 	tests/unit/api/search/test_searches \
 	tests/unit/api/search/test_vector \
+	tests/unit/api/server/test_client_socket \
 	tests/unit/api/server/test_console \
 	tests/unit/api/server/test_listener \
 	tests/unit/api/server/test_openapi \
@@ -373,6 +374,8 @@ tests_unit_api_keys_test_certificates_SOURCES = \
 	tests/unit/api/keys/test_certificates.c tests/lib/base/test_certificate.c \
 	tests/lib/base/test_certificate.h $(TEST_AUTHORITY)
 tests_unit_api_keys_test_user_tokens_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=jwt_verify
+tests_unit_api_server_test_client_socket_SOURCES = \
+	tests/unit/api/server/test_client_socket.c $(TEST_AUTHORITY)
 tests_unit_api_server_test_console_SOURCES = \
 	tests/unit/api/server/test_console.c $(SERVER_FIXTURE)
 tests_unit_api_server_test_server_SOURCES = tests/unit/api/server/test_server.c $(SERVER_FIXTURE)

@@ -1,11 +1,24 @@
-/* What can go wrong with TLS: a handshake or a record that is none ends the connection as if it
- * were broken, after the client was told why, in words of TLS. */
+/* Each step of a TLS handshake takes this path:
+ *
+ * 1. The socket becomes readable. on_alloc() gives libuv no buffer, so the bytes stay in the
+ * kernel.
+ * 2. on_read() gets UV_ENOBUFS, stops reading, and queues the socket.
+ * 3. on_turn() runs once in each loop iteration. It takes a few sockets from the queues, passes
+ *    their bytes to TLS, and lets libuv read them again.
+ *
+ * What can go wrong:
+ * - The client leaves before its first step: the connection ends without any cryptography.
+ * - The owner closes a queued socket: the socket leaves its queue.
+ * - A handshake or a record is invalid: the client gets a TLS alert, and the connection ends as if
+ *   it were broken. */
 #include "api/server/client_socket.h"
 
+#include <errno.h>
 #include <stdlib.h>
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -19,13 +32,21 @@
 #define RECORD_EXTRA  64u         /* More than sealing adds to a record. */
 #define OWN_BYTES_MAX (64u << 10) /* Handshakes need a few; who reads none gets no more. */
 
-void client_sockets_turn(struct client_sockets *sockets)
+static void on_turn(uv_idle_t *turn);
+
+void client_sockets_init(struct client_sockets *sockets, uv_loop_t *loop)
 {
-    sockets->n_handshakes = 0;
+    queue_init(&sockets->beginning);
+    queue_init(&sockets->continuing);
+    CHECK(uv_idle_init(loop, &sockets->turn) == 0);
+    sockets->turn.data = sockets;
 }
 
 void client_sockets_close(struct client_sockets *sockets)
 {
+    CHECK(queue_is_empty(&sockets->beginning));
+    CHECK(queue_is_empty(&sockets->continuing));
+    uv_close((uv_handle_t *)&sockets->turn, NULL);
     buffer_close(&sockets->plain);
     buffer_close(&sockets->wire);
 }
@@ -94,14 +115,21 @@ static bool is_shaking_hands(const struct client_socket *socket)
     return socket->tls != NULL && !tls_is_ready(socket->tls);
 }
 
-/* Looks at its first byte without taking it. */
-static bool is_about_to(const struct client_socket *socket)
+static bool offers_tls(const struct client_sockets *sockets)
+{
+    return sockets->certificates != NULL && certificates_are_there(sockets->certificates);
+}
+
+/* Whether the socket's unread bytes are for a handshake. This does not consume them. */
+static bool has_handshake_input(const struct client_socket *socket)
 {
     uint8_t first;
     int fd;
 
-    return !socket->has_begun && socket->shared->certificates != NULL &&
-           uv_fileno((const uv_handle_t *)&socket->tcp, &fd) == 0 &&
+    if (socket->has_begun) {
+        return is_shaking_hands(socket);
+    }
+    return offers_tls(socket->shared) && uv_fileno((const uv_handle_t *)&socket->tcp, &fd) == 0 &&
            recv(fd, &first, 1, MSG_PEEK | MSG_DONTWAIT) == 1 && tls_is_first_byte(first);
 }
 
@@ -111,9 +139,10 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
     struct client_sockets *shared = socket->shared;
 
     (void)suggested; /* The same for all. */
-    if (shared->n_handshakes >= CLIENT_SOCKET_HANDSHAKES &&
-        (is_shaking_hands(socket) || is_about_to(socket))) {
-        *buf = uv_buf_init(NULL, 0); /* libuv asks again in the next turn. */
+    if (has_handshake_input(socket)) {
+        /* Only on_read() may stop the reading: uv_read_stop() clears the callback that libuv is
+         * about to call. */
+        *buf = uv_buf_init(NULL, 0);
     } else if (socket->tls == NULL && socket->has_begun) {
         *buf = shared->on_room(socket);
     } else {
@@ -169,7 +198,6 @@ static void open_sealed(struct client_socket *socket, struct slice received)
     enum status status;
     int sent;
 
-    socket->shared->n_handshakes += was_shaking;
     status = tls_take(socket->tls, received, plain, wire, &error);
     sent = send_own(socket, wire);
     clear(wire);
@@ -203,12 +231,44 @@ static struct certificate *on_choose(void *data, const char *name)
 
 static void begin(struct client_socket *socket, uint8_t first)
 {
-    struct certificates *certificates = socket->shared->certificates;
-
     socket->has_begun = true;
-    if (certificates != NULL && tls_is_first_byte(first) && certificates_are_there(certificates)) {
+    if (tls_is_first_byte(first) && offers_tls(socket->shared)) {
         socket->tls = tls_accept_client(on_choose, socket);
         socket->handshake_ms = uv_now(socket->tcp.loop);
+    }
+}
+
+/* Handle bytes that were read into the shared buffer. */
+static void take_received(struct client_socket *socket, size_t size)
+{
+    struct slice received = slice_of(socket->shared->received, size);
+
+    if (!socket->has_begun) {
+        begin(socket, received.data[0]);
+    }
+    if (socket->tls == NULL) {
+        give(socket, received);
+    } else {
+        open_sealed(socket, received);
+    }
+}
+
+static void join_queue(struct client_socket *socket)
+{
+    struct client_sockets *shared = socket->shared;
+
+    CHECK(!socket->is_queued);
+    (void)uv_read_stop((uv_stream_t *)&socket->tcp); /* It always succeeds. */
+    queue_push(socket->has_begun ? &shared->continuing : &shared->beginning, &socket->queued);
+    socket->is_queued = true;
+    CHECK(uv_idle_start(&shared->turn, on_turn) == 0); /* It may be active already. */
+}
+
+static void leave_queue(struct client_socket *socket)
+{
+    if (socket->is_queued) {
+        queue_remove(&socket->queued);
+        socket->is_queued = false;
     }
 }
 
@@ -217,20 +277,15 @@ static void on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
     struct client_socket *socket = stream->data;
     bool is_direct = socket->tls == NULL && socket->has_begun;
 
-    if (nread == 0 || nread == UV_ENOBUFS) {
-        return; /* Nothing, or on_alloc() lets it wait. */
+    if (nread == 0) {
+        return; /* There was nothing to read. */
     }
-    if (nread < 0 || is_direct) {
+    if (nread == UV_ENOBUFS && buf->len == 0) {
+        join_queue(socket);
+    } else if (nread < 0 || is_direct) {
         socket->shared->on_read(socket, nread, buf);
-        return;
-    }
-    if (!socket->has_begun) {
-        begin(socket, (uint8_t)buf->base[0]);
-    }
-    if (socket->tls == NULL) {
-        give(socket, slice_of(buf->base, (size_t)nread));
     } else {
-        open_sealed(socket, slice_of(buf->base, (size_t)nread));
+        take_received(socket, (size_t)nread);
     }
 }
 
@@ -238,7 +293,80 @@ bool client_socket_read(struct client_socket *socket, bool wanted)
 {
     uv_stream_t *stream = (uv_stream_t *)&socket->tcp;
 
+    leave_queue(socket); /* Its bytes are unread, so it joins again when libuv reads it. */
     return wanted ? uv_read_start(stream, on_alloc, on_read) == 0 : uv_read_stop(stream) == 0;
+}
+
+/* --- Queued handshakes --- */
+
+/* Take @socket out of its queue, and run one step of its handshake. This reads the socket itself,
+ * because on_alloc() would queue it again. */
+static void run_step(struct client_socket *socket)
+{
+    struct client_sockets *shared = socket->shared;
+    ssize_t size;
+    int fd;
+
+    /* Reading starts first, because the owner may stop it when it gets the bytes. */
+    if (!client_socket_read(socket, true) || uv_fileno((uv_handle_t *)&socket->tcp, &fd) != 0) {
+        give_end(socket, UV_ENOTCONN);
+        return;
+    }
+    size = recv(fd, shared->received, sizeof shared->received, MSG_DONTWAIT);
+    if (size > 0) {
+        take_received(socket, (size_t)size);
+    } else if (size == 0) {
+        give_end(socket, UV_EOF);
+    } else if (errno != EAGAIN && errno != EINTR) {
+        give_end(socket, uv_translate_sys_error(errno));
+    }
+}
+
+/* Whether the client has closed its side, or reset the connection. Before the first step, such a
+ * client cannot finish its handshake. Later, it may have sent a request and await the response. */
+static bool has_left(const struct client_socket *socket)
+{
+    struct pollfd state = {.events = POLLRDHUP};
+
+    return uv_fileno((const uv_handle_t *)&socket->tcp, &state.fd) != 0 || poll(&state, 1, 0) > 0;
+}
+
+/* Iterations alternate between the newest socket, whose client is the most likely to wait for the
+ * result, and the oldest, which must not starve. */
+static void begin_one_handshake(struct client_sockets *sockets)
+{
+    struct queue *queue = &sockets->beginning;
+    bool takes_newest = sockets->is_turn_of_newest;
+
+    sockets->is_turn_of_newest = !takes_newest;
+    for (unsigned i = 0; i < CLIENT_SOCKET_DEPARTURES && !queue_is_empty(queue); i++) {
+        struct link *link = takes_newest ? queue_last(queue) : queue_first(queue);
+        struct client_socket *socket = CONTAINER_OF(link, struct client_socket, queued);
+
+        if (!has_left(socket)) {
+            sockets->on_handshake(socket);
+            run_step(socket);
+            return;
+        }
+        leave_queue(socket);
+        give_end(socket, UV_ECONNRESET);
+    }
+}
+
+/* libuv calls an active idle handle once in each iteration, and then polls without blocking. */
+static void on_turn(uv_idle_t *turn)
+{
+    struct client_sockets *sockets = turn->data;
+
+    for (unsigned i = 0; i < CLIENT_SOCKET_STEPS && !queue_is_empty(&sockets->continuing); i++) {
+        run_step(CONTAINER_OF(queue_first(&sockets->continuing), struct client_socket, queued));
+    }
+    if (!queue_is_empty(&sockets->beginning)) {
+        begin_one_handshake(sockets);
+    }
+    if (queue_is_empty(&sockets->beginning) && queue_is_empty(&sockets->continuing)) {
+        (void)uv_idle_stop(turn); /* It always succeeds. */
+    }
 }
 
 bool client_socket_is_stuck(const struct client_socket *socket, uint64_t now_ms, unsigned most_ms)
@@ -381,6 +509,7 @@ bool client_socket_shut(struct client_socket *socket)
 
 void client_socket_close(struct client_socket *socket, bool is_cut)
 {
+    leave_queue(socket);
     if (is_cut && uv_tcp_close_reset(&socket->tcp, on_closed) == 0) {
         return;
     }

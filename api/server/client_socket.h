@@ -6,8 +6,10 @@
  * 3. client_socket_send() sends; what the system does not take at once, on_sent() tells later.
  * 4. client_socket_shut() ends our side, client_socket_close() all; then on_closed() runs.
  *
- * Handshakes cost much, so a turn of the loop takes a few, and the others wait for the next one.
- * The loop's thread alone. */
+ * TLS handshakes are expensive, so each step of a handshake waits in a queue, and each loop
+ * iteration runs only a few steps. The loop does not poll a queued socket, so the cost of an
+ * iteration does not depend on how many sockets wait. Only the loop's thread may use this module.
+ */
 #ifndef HOLDFAST_API_CLIENT_SOCKET_H
 #define HOLDFAST_API_CLIENT_SOCKET_H
 
@@ -15,18 +17,25 @@
 
 #include "base/core/buffer.h"
 #include "base/core/error.h"
+#include "base/core/queue.h"
 #include "base/os/log.h"
 
 struct certificates;
 struct client_socket;
 struct tls;
 
-#define CLIENT_SOCKET_HANDSHAKES 1u          /* In one turn of a loop. */
+/* One loop iteration begins one handshake, and does at most this much for the others. */
+#define CLIENT_SOCKET_STEPS      4u  /* Steps of handshakes that have begun. */
+#define CLIENT_SOCKET_DEPARTURES 64u /* Queued sockets that it ends because the client has left.   \
+                                      */
+
 #define CLIENT_SOCKET_ROOM_BYTES (32u << 10) /* Read at once from a client that speaks TLS. */
 
 /* What all sockets of a thread share. The caller sets the first fields, and zeroes the others. */
 struct client_sockets {
     struct certificates *certificates; /* NULL: none speaks TLS. */
+    /* The socket has waited for its turn, and its handshake begins now. Must not close it. */
+    void (*on_handshake)(struct client_socket *socket);
     /* Where the next bytes of this client go: at least one fits. */
     uv_buf_t (*on_room)(struct client_socket *socket);
     /* @size bytes are at @room; or, if it is negative, it was the last call: UV_EOF, or an error.
@@ -36,15 +45,18 @@ struct client_sockets {
     void (*on_sent)(struct client_socket *socket, int result);
     void (*on_closed)(struct client_socket *socket);
     /* Private. */
-    unsigned n_handshakes; /* In this turn. */
+    struct queue beginning;  /* Sockets that wait for their first step, the oldest first. */
+    struct queue continuing; /* Sockets that wait for a later step, the oldest first. */
+    bool is_turn_of_newest;  /* The end of beginning that the next iteration takes from. */
+    uv_idle_t turn;          /* Active while a socket is queued. */
     struct log_limit log_limit;
     struct buffer plain;
     struct buffer wire;
     uint8_t received[CLIENT_SOCKET_ROOM_BYTES];
 };
 
-/* A new turn of the loop begins. */
-void client_sockets_turn(struct client_sockets *sockets);
+void client_sockets_init(struct client_sockets *sockets, uv_loop_t *loop);
+/* All sockets must be closed. @sockets must stay valid until the loop has closed its handles. */
 void client_sockets_close(struct client_sockets *sockets);
 
 struct client_socket {
@@ -53,6 +65,8 @@ struct client_socket {
     uv_tcp_t tcp;
     uv_write_t write;
     uv_shutdown_t shutdown;
+    struct link queued; /* In shared->beginning or shared->continuing, if is_queued. */
+    bool is_queued;
     bool has_begun;        /* The first byte has come, and told what it speaks. */
     struct tls *tls;       /* NULL: plain. */
     uint64_t handshake_ms; /* When it began. */
@@ -73,7 +87,8 @@ static inline bool client_socket_is_encrypted(const struct client_socket *socket
     return socket->tls != NULL;
 }
 
-/* Is it shaking hands, and has been for more than @most_ms at @now_ms, by its loop's clock? */
+/* Whether its handshake is unfinished, and began more than @most_ms before @now_ms on the loop's
+ * clock. The wait for the first step does not count, because the client is not its cause. */
 bool client_socket_is_stuck(const struct client_socket *socket, uint64_t now_ms, unsigned most_ms);
 
 /* Send what is in @bytes, and empty it. STATUS_OK: the system has taken all. STATUS_BUSY: it takes

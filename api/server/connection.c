@@ -210,6 +210,18 @@ static void take_ahead(struct connection *c)
     }
 }
 
+/* The time in the queue of handshakes does not count as idle time. Otherwise, a full node would
+ * evict the connection for which it has just run a handshake before any other. */
+void connection_on_handshake(struct client_socket *socket)
+{
+    struct connection *c = CONTAINER_OF(socket, struct connection, socket);
+
+    CHECK(c->state == IDLE); /* None of its bytes has been read. */
+    c->since_ms = connection_now_ms(c);
+    queue_remove(&c->idle);
+    queue_push(&c->all->unused, &c->idle);
+}
+
 uv_buf_t connection_on_room(struct client_socket *socket)
 {
     struct connection *c = CONTAINER_OF(socket, struct connection, socket);

@@ -273,7 +273,6 @@ void connections_flush(struct connections *connections)
     struct link *link;
     uint64_t end_ns = 0;
 
-    client_sockets_turn(&connections->sockets);
     while ((link = next_to_flush(connections, &end_ns)) != NULL) {
         struct connection *c = CONTAINER_OF(link, struct connection, dirty);
 

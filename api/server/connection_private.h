@@ -67,6 +67,7 @@ bool connection_has_input(const struct connection *c);
 void connection_update_reading(struct connection *c);
 
 /* What the socket tells (client_socket.h). */
+void connection_on_handshake(struct client_socket *socket);
 uv_buf_t connection_on_room(struct client_socket *socket);
 void connection_on_read(struct client_socket *socket, ssize_t size, const uv_buf_t *room);
 void connection_on_sent(struct client_socket *socket, int result);

@@ -146,6 +146,8 @@ void connections_start(struct connections *connections)
     queue_init(&connections->bodies);
     queue_init(&connections->unused);
     queue_init(&connections->idle);
+    client_sockets_init(&connections->sockets, &connections->thread->loop);
+    connections->sockets.on_handshake = connection_on_handshake;
     connections->sockets.on_room = connection_on_room;
     connections->sockets.on_read = connection_on_read;
     connections->sockets.on_sent = connection_on_sent;

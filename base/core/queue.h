@@ -64,6 +64,12 @@ static inline struct link *queue_first(const struct queue *queue)
     return queue_is_empty(queue) ? NULL : queue->head.next;
 }
 
+/* The last element, or NULL. */
+static inline struct link *queue_last(const struct queue *queue)
+{
+    return queue_is_empty(queue) ? NULL : queue->head.prev;
+}
+
 /* The one behind @link, or NULL. */
 static inline struct link *queue_next(const struct queue *queue, const struct link *link)
 {
