@@ -3,6 +3,7 @@ import type { Cluster } from './cluster.js'
 import { utf8 } from './encoding.js'
 import { InvalidArgument, isUnrouted, messageOf } from './errors.js'
 import type { Gate } from './gate.js'
+import type { Affinity } from './patience.js'
 import { authorizationOf } from './settings.js'
 import { ABORTED, Backoff, TIMED_OUT, now, sleep, within, withinMoving } from './time.js'
 import { isUntrusted, type Exchange, type HttpRequest, type HttpResponse } from './transport.js'
@@ -13,6 +14,8 @@ const LONGEST_LIMIT_MS = 16_000
 // Socket buffers, proxies and fetch() hide an upload's progress, so a body gets the time that a slow link needs.
 const FIRST_MS_PER_KIB = 8
 const MOST_MS_PER_KIB = 1024
+// Queued calls whose deadlines are this close are one batch, and gain nothing by giving way to each other.
+const BATCH_MS = 1000
 const SLOW_TOKEN_MS = 10
 const QUOTED_CHARACTERS = 200
 
@@ -41,6 +44,13 @@ export type Outcome = Success | Failure
 /** The call ended before its turn came. This says nothing about the endpoint. */
 export const QUEUED: Failure = {
   reason: "it was still queued behind this client's other requests",
+  problem: {},
+  isUncertain: false,
+}
+
+/** The call gave its turn to later calls, because it would probably have ended without a response. */
+export const TOO_LATE: Failure = {
+  reason: 'the cluster is too slow to respond in the time that the call had left',
   problem: {},
   isUncertain: false,
 }
@@ -113,6 +123,8 @@ interface AttemptOptions {
 }
 
 export class Attempts {
+  readonly #affinity: Affinity | undefined
+  readonly #most_patience_ms: number
   readonly #cluster: Cluster
   readonly #signal: AbortSignal | undefined
   readonly #backoff = new Backoff()
@@ -122,12 +134,26 @@ export class Attempts {
   #ms_per_kib = FIRST_MS_PER_KIB
   #failures = 0
   #token: 'usual' | 'refresh' | 'refreshed' = 'usual'
+  /** The gate in which the call has a place. */
+  #held: Gate | undefined
 
-  constructor(cluster: Cluster, signal: AbortSignal | undefined) {
+  /** A caller that passes a gate to `send` must call `leaveGate` in the end. */
+  constructor(cluster: Cluster, signal: AbortSignal | undefined, deadline_ms = Infinity, affinity?: Affinity) {
     cluster.checkEndpoints()
     this.#cluster = cluster
     this.#signal = signal
-    this.#index = cluster.current
+    this.#affinity = affinity
+    // If the node is frozen, there must be time left for another.
+    this.#most_patience_ms = Math.floor(Math.min(deadline_ms / 2, affinity?.most_patience_ms ?? Infinity))
+    this.#index = this.#firstIndex
+  }
+
+  get #firstIndex(): number {
+    return this.#affinity?.index ?? this.#cluster.current
+  }
+
+  get #patience_ms(): number {
+    return Math.min(this.#cluster.responseTimes.patience_ms, this.#most_patience_ms)
   }
 
   get endpoint(): string {
@@ -141,37 +167,46 @@ export class Attempts {
 
   /** Makes one attempt. `url` is a path with its query. It ends after a silence, when the signal aborts, or at `end`. */
   async send(request: HttpRequest, options: AttemptOptions): Promise<Outcome> {
-    const { gate, wait_ms = 0, end = Infinity } = options
-    if (gate !== undefined && !gate.tryEnter() && !(await this.#enter(gate, end))) return QUEUED
-    let held = gate
-    try {
-      const asked_at = now()
-      const { authorization, isPending } = this.#askForToken()
-      if (isPending && !(await this.#hasEnded(authorization, Math.min(SLOW_TOKEN_MS, end - asked_at)))) {
-        // Callers with other tokens can use the place meanwhile.
-        held?.leave()
-        held = undefined
-        options.onWait?.()
-        const limit_ms = Math.min(this.#limit_ms + wait_ms, end - asked_at)
-        if (!(await this.#hasEnded(authorization, asked_at + limit_ms - now()))) return this.#noteNoToken(limit_ms)
-        if (gate !== undefined && !gate.tryEnter() && !(await this.#enter(gate, end))) return QUEUED
-        held = gate
-      }
-      return await this.#sendNow(request, authorization, options)
-    } finally {
-      held?.leave()
-    }
+    const outcome = await this.#sendInTurn(request, options)
+    // After a timeout, the call keeps its place. Only its next, longer attempt can show how slow the cluster is.
+    if (!(isFailure(outcome) && outcome.isTimeout)) this.leaveGate()
+    return outcome
   }
 
-  /** Waits for a place. Returns false, without one, if the call has ended meanwhile. */
-  async #enter(gate: Gate, end: number): Promise<boolean> {
-    if (!(await gate.wait(end - now(), this.#signal))) return false
-    if (now() >= end || this.#signal?.aborted) {
-      gate.leave()
-      return false
+  leaveGate(): void {
+    this.#held?.leave()
+    this.#held = undefined
+  }
+
+  async #sendInTurn(request: HttpRequest, options: AttemptOptions): Promise<Outcome> {
+    const { gate, wait_ms = 0, end = Infinity } = options
+    let refusal = gate === undefined || this.#tryEnter(gate) ? undefined : await this.#enter(gate, end)
+    if (refusal) return refusal
+    const asked_at = now()
+    const { authorization, isPending } = this.#askForToken()
+    if (isPending && !(await this.#hasEnded(authorization, Math.min(SLOW_TOKEN_MS, end - asked_at)))) {
+      this.leaveGate() // Callers with other tokens can use the place meanwhile.
+      options.onWait?.()
+      const limit_ms = Math.min(this.#limit_ms + wait_ms, end - asked_at)
+      if (!(await this.#hasEnded(authorization, asked_at + limit_ms - now()))) return this.#noteNoToken(limit_ms)
+      refusal = gate === undefined || this.#tryEnter(gate) ? undefined : await this.#enter(gate, end)
     }
-    if (this.#failures === 0) this.#index = this.#cluster.current // It may have changed meanwhile.
-    return true
+    return refusal ?? (await this.#sendNow(request, authorization, options))
+  }
+
+  #tryEnter(gate: Gate): boolean {
+    this.#held ??= gate.tryEnter() ? gate : undefined
+    return this.#held !== undefined
+  }
+
+  /** Waits for a place. Returns the reason if the attempt must not be sent. */
+  async #enter(gate: Gate, end: number): Promise<Failure | undefined> {
+    if (!(await gate.wait(end, this.#signal))) return QUEUED
+    this.#held = gate
+    if (now() >= end || this.#signal?.aborted) return QUEUED
+    if (end - now() < this.#patience_ms && gate.last_end > end + BATCH_MS) return TOO_LATE
+    if (this.#failures === 0) this.#index = this.#firstIndex // It may have changed meanwhile.
+    return undefined
   }
 
   async #hasEnded(promise: Promise<unknown>, limit_ms: number): Promise<boolean> {
@@ -195,7 +230,8 @@ export class Attempts {
   ): Promise<Outcome> {
     const { endpoint } = this
     const began = now()
-    const silence_ms = this.#limit_ms + wait_ms
+    const limit_ms = this.#limit_ms
+    let patience_ms = 0
     let active_at = began
     let hasResponse = false
     let exchange: Exchange | undefined
@@ -204,38 +240,43 @@ export class Attempts {
     const onProgress = (): void => void (active_at = now())
     const dueAt = (): number => {
       const upload_ms = !hasResponse && exchange?.mayBeSent() ? this.#uploadTime(request, end - began) : 0
-      return Math.min(active_at + silence_ms + upload_ms, end)
+      patience_ms = Math.max(patience_ms, this.#patience_ms) // Response times can grow while the attempt waits.
+      return Math.min(active_at + Math.max(limit_ms, patience_ms) + wait_ms + upload_ms, end)
     }
     const attempt = async (): Promise<Outcome | undefined> => {
       const authorization = await asked
       if (isOver) return undefined
       const headers = { ...this.#cluster.headers, ...request.headers, ...(authorization && { authorization }) }
-      exchange = this.#cluster.transport({ ...request, url: endpoint + request.url, headers }, onProgress)
+      const isReserved = this.#affinity !== undefined
+      const sent_at = now()
+      exchange = this.#cluster.transport({ ...request, url: endpoint + request.url, headers, isReserved }, onProgress)
       const response = await exchange.response
+      const response_ms = now() - sent_at - wait_ms - this.#uploadTime(request, end - began)
       hasResponse = true
       onProgress()
       const isGood = response.status >= 200 && response.status < 300
       const body = isStream && isGood ? new Uint8Array() : await response.bytes()
       this.#cluster.revision = Math.max(this.#cluster.revision, Number(response.header('holdfast-revision')) || 0)
+      if (!isOver) this.#noteResponse(response.status, response_ms, wait_ms === 0)
       return isGood ? { response, body, exchange } : refusalOf(endpoint, response, body)
     }
     const failure = (reason: string, cause?: unknown): Failure => {
       isOver = true
       exchange?.abort()
+      if (this.#affinity) this.#affinity.index = undefined
       return { reason: `${endpoint}: ${reason}`, problem: {}, isUncertain: exchange?.mayBeSent() ?? false, cause }
     }
 
     try {
-      const outcome = await withinMoving(attempt(), dueAt, silence_ms, this.#cluster.nextTurn, this.#signal)
+      const outcome = await withinMoving(attempt(), dueAt, limit_ms + wait_ms, this.#cluster.nextTurn, this.#signal)
       if (outcome === ABORTED) return failure('cancelled')
       if (outcome === TIMED_OUT || outcome === undefined) {
-        const limit_ms = Math.round(dueAt() - began)
+        const waited_ms = Math.round(dueAt() - began)
         this.#limit_ms = Math.min(2 * this.#limit_ms, LONGEST_LIMIT_MS)
         this.#ms_per_kib = Math.min(2 * this.#ms_per_kib, MOST_MS_PER_KIB)
         const missing = hasResponse ? 'complete response' : 'response'
-        return { ...failure(`no ${missing} within ${limit_ms} ms`), isTimeout: true }
+        return { ...failure(`no ${missing} within ${waited_ms} ms`), isTimeout: true }
       }
-      if (!isFailure(outcome) && this.#failures > 0) this.#cluster.current = this.#index
       return outcome
     } catch (error) {
       if (exchange === undefined && !(error instanceof InvalidArgument)) {
@@ -244,6 +285,18 @@ export class Attempts {
       if (isUntrusted(error)) this.#untrusted.add(this.#index)
       return failure(messageOf((error as Error | undefined)?.cause ?? error), error)
     }
+  }
+
+  /** Chooses where later calls start. `response_ms` excludes the time for which the request may wait or upload. */
+  #noteResponse(status: number, response_ms: number, isTimed: boolean): void {
+    const [cluster, affinity] = [this.#cluster, this.#affinity]
+    const isGood = status >= 200 && status < 300
+    if (isGood && this.#failures > 0) cluster.current = this.#index
+    if (affinity) affinity.index = isGood && response_ms <= affinity.most_patience_ms ? this.#index : undefined
+    if (!isTimed || status >= 500) return
+    cluster.responseTimes.note(response_ms)
+    if (cluster.current === this.#index && cluster.responseTimes.shouldMoveAfter(response_ms))
+      cluster.current = (this.#index + 1) % cluster.endpoints.length
   }
 
   #uploadTime({ body = '' }: HttpRequest, left_ms: number): number {

@@ -1,6 +1,6 @@
 // One call: its attempts until one is answered, or its deadline.
 import * as is from './arguments.js'
-import { Attempts, QUEUED, isFailure, textOf, type Failure, type Outcome } from './attempts.js'
+import { Attempts, QUEUED, TOO_LATE, isFailure, textOf, type Failure, type Outcome } from './attempts.js'
 import type { Cluster, Scope } from './cluster.js'
 import {
   Aborted,
@@ -14,6 +14,7 @@ import {
 import type { Gate } from './gate.js'
 import { runInside } from './hooks.js'
 import { withQuery, type Operation } from './operation.js'
+import type { Affinity } from './patience.js'
 import { changeIn, isFromNode, mayBeValue } from './replies.js'
 import { now } from './time.js'
 import type { HttpRequest, HttpResponse } from './transport.js'
@@ -47,7 +48,9 @@ export interface SendOptions extends ReadOptions, WriteOptions {
   /** The client sends the request on its own. */
   background?: boolean
   /** Where it waits if many requests are in flight. By default, only background writes are not among the `calls`. */
-  queue?: 'calls' | 'background' | 'none'
+  queue?: keyof Cluster['gates'] | 'none'
+  /** For the requests of a lock or an instance. */
+  affinity?: Affinity
   /** The caller needs only the outcome, so the body is not parsed unless a hook can see it. */
   ignoreBody?: boolean
   fallback?: Fallback
@@ -151,7 +154,7 @@ async function sendWithRetries<Body>(
   const idempotency_key = first.kind === 'write' ? (options.idempotency_key ?? cluster.uuid()) : undefined
   const path = barePathOf(cluster, first)
   const facts: CallFacts = { method: first.method, path, may_be_executed: false, idempotency_key }
-  const attempts = new Attempts(cluster, signal)
+  const attempts = new Attempts(cluster, signal, deadline_ms, options.affinity)
   const end = now() + deadline_ms + (first.wait_ms ?? 0)
   const gate = gateOf(cluster, first, options)
   let failure: Failure | undefined
@@ -189,44 +192,50 @@ async function sendWithRetries<Body>(
     return undefined
   }
 
-  for (let operation = first; !signal?.aborted; operation = options.renew?.() ?? first) {
-    const began = now()
-    const request = requestOf(scope, operation, options, idempotency_key)
-    let outcome = await send(request, operation.wait_ms)
-    if (!isFailure(outcome)) {
-      const { response } = outcome
-      const reply = replyOf<Body>(request, path, outcome, options.ignoreBody && cluster.aroundRequest === undefined)
-      if (reply !== undefined) {
-        const change = changeIn(request, path, response, reply.body)
-        if (change === undefined) return reply
-        throw new HoldfastError(change, { ...facts, may_be_executed: true }, { status: response.status })
+  try {
+    for (let operation = first; !signal?.aborted; operation = options.renew?.() ?? first) {
+      const began = now()
+      const request = requestOf(scope, operation, options, idempotency_key)
+      let outcome = await send(request, operation.wait_ms)
+      if (!isFailure(outcome)) {
+        const { response } = outcome
+        const reply = replyOf<Body>(request, path, outcome, options.ignoreBody && cluster.aroundRequest === undefined)
+        if (reply !== undefined) {
+          const change = changeIn(request, path, response, reply.body)
+          if (change === undefined) return reply
+          throw new HoldfastError(change, { ...facts, may_be_executed: true }, { status: response.status })
+        }
+        let reason = `the response ${response.status} from ${attempts.endpoint} did not come from a Holdfast node`
+        if (options.fallback !== undefined && mayBeValue(response, outcome.body)) {
+          reason += ', or lacks the headers ETag and Holdfast-Revision'
+          const second = await fallBack(options.fallback, reason)
+          if (second !== undefined) return second
+        }
+        outcome = { reason, problem: {}, isUncertain: true }
       }
-      let reason = `the response ${response.status} from ${attempts.endpoint} did not come from a Holdfast node`
-      if (options.fallback !== undefined && mayBeValue(response, outcome.body)) {
-        reason += ', or lacks the headers ETag and Holdfast-Revision'
-        const second = await fallBack(options.fallback, reason)
-        if (second !== undefined) return second
-      }
-      outcome = { reason, problem: {}, isUncertain: true }
+
+      if (outcome === QUEUED && !signal?.aborted) throw timeOut(failure ?? outcome)
+      if (outcome === TOO_LATE)
+        throw giveUp(`the call was not sent${failure ? ' again' : ''}, because ${outcome.reason}${earlier}`)
+      failure = outcome
+      if (!failure.isTimeout) earlier = `; earlier: ${failure.reason}`
+      facts.may_be_executed ||= failure.isUncertain && first.kind !== 'read'
+      const { status } = failure.problem
+      const shouldRefresh = attempts.shouldRefreshToken(failure)
+      if (signal?.aborted) break
+      if (failure.cause instanceof InvalidArgument) throw giveUp(failure.cause.message)
+      if (status !== undefined && !RETRIED.includes(status) && !shouldRefresh) throw errorOf(failure, facts)
+      if (attempts.isNoneTrusted)
+        throw giveUp(`no certificate can be verified, so check the option ca (${failure.reason})`)
+
+      if (now() < end) cluster.report(errorOf({ ...failure, reason: `${failure.reason}; trying again` }, facts))
+      options.onRetry?.(began)
+      options.onWait?.()
+      const hasTime = shouldRefresh ? now() < end : await attempts.moveOn(failure, end)
+      if (!hasTime && !signal?.aborted) throw timeOut(failure)
     }
-
-    if (outcome === QUEUED && !signal?.aborted) throw timeOut(failure ?? outcome)
-    failure = outcome
-    if (!failure.isTimeout) earlier = `; earlier: ${failure.reason}`
-    facts.may_be_executed ||= failure.isUncertain && first.kind !== 'read'
-    const { status } = failure.problem
-    const shouldRefresh = attempts.shouldRefreshToken(failure)
-    if (signal?.aborted) break
-    if (failure.cause instanceof InvalidArgument) throw giveUp(failure.cause.message)
-    if (status !== undefined && !RETRIED.includes(status) && !shouldRefresh) throw errorOf(failure, facts)
-    if (attempts.isNoneTrusted)
-      throw giveUp(`no certificate can be verified, so check the option ca (${failure.reason})`)
-
-    if (now() < end) cluster.report(errorOf({ ...failure, reason: `${failure.reason}; trying again` }, facts))
-    options.onRetry?.(began)
-    options.onWait?.()
-    const hasTime = shouldRefresh ? now() < end : await attempts.moveOn(failure, end)
-    if (!hasTime && !signal?.aborted) throw timeOut(failure)
+  } finally {
+    attempts.leaveGate()
   }
   throw giveUp('cancelled')
 }

@@ -3,6 +3,7 @@ import { InvalidArgument, messageOf } from './errors.js'
 import { FailureLog } from './failure-log.js'
 import { Gate } from './gate.js'
 import { uuidMaker } from './ids.js'
+import { ResponseTimes } from './patience.js'
 import { checkOptions, endpointsOf, type HoldfastOptions, type Platform, type TokenSource } from './settings.js'
 import type { Transport } from './transport.js'
 import type { Consistency, Task } from './types.js'
@@ -14,8 +15,9 @@ export class Cluster {
   readonly consistency: Consistency
   readonly deadline_ms: number
   readonly transport: Transport
-  /** Separate, so that completions, drafts and renewals never wait for the application's calls. */
-  readonly gates: { calls: Gate; background: Gate }
+  /** Completions and drafts never wait for the application's calls, and the renewals of locks wait for neither. */
+  readonly gates: { calls: Gate; background: Gate; locks: Gate }
+  readonly responseTimes = new ResponseTimes()
   readonly uuid: () => string
   readonly hostname: () => string
   readonly nextTurn: Platform['nextTurn']
@@ -43,7 +45,8 @@ export class Cluster {
     this.consistency = options.consistency ?? 'linearizable'
     this.deadline_ms = options.deadline_ms ?? 30_000
     this.transport = platform.transport(options)
-    this.gates = { calls: new Gate(platform.mostRequests), background: new Gate(platform.mostRequests) }
+    const newGate = (): Gate => new Gate(platform.mostRequests)
+    this.gates = { calls: newGate(), background: newGate(), locks: newGate() }
     this.uuid = uuidMaker(platform.fillRandom)
     this.hostname = platform.hostname
     this.nextTurn = platform.nextTurn

@@ -3,6 +3,7 @@ import { bodyOf, call, type SendOptions } from './call.js'
 import type { Cluster } from './cluster.js'
 import { HoldfastError, isAbsence, isRefusal } from './errors.js'
 import { withQuery, write, type Operation } from './operation.js'
+import type { Affinity } from './patience.js'
 import { Run, sendEnd, type RunContext } from './run.js'
 import type { Slots } from './slots.js'
 import { SUSPECT_DELAY_MS } from './suspects.js'
@@ -55,6 +56,7 @@ export class Instance {
   readonly #context: InstanceContext & RunContext
   readonly #path: string
   readonly #capacity: number
+  readonly #affinity: Affinity
   /** The runs that polls name, by task id. */
   readonly #holding = new Map<string, Run>()
   /** The runs that have a slot or wait for one. */
@@ -75,6 +77,7 @@ export class Instance {
     this.#context = { ...context, complete: (run, end) => this.#complete(run, end) }
     this.#path = path
     this.#capacity = capacity
+    this.#affinity = { most_patience_ms: context.registration.ttl_ms / 4 } // A poll also waits for up to a third.
   }
 
   /** Polls until the worker stops. Rejects if the cluster refuses the instance. */
@@ -120,7 +123,8 @@ export class Instance {
 
   #persistently(): SendOptions {
     const onRetry = (began: number): void => this.#noteFailure(began)
-    return { deadline_ms: Infinity, signal: this.#context.polling, background: true, queue: 'none', onRetry }
+    const signal = this.#context.polling
+    return { deadline_ms: Infinity, signal, background: true, queue: 'none', affinity: this.#affinity, onRetry }
   }
 
   async #register(): Promise<void> {

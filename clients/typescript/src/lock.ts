@@ -3,6 +3,7 @@ import { alone as build } from './builders.js'
 import { bodyOf, call } from './call.js'
 import type { Scope } from './cluster.js'
 import { KnownError, NotFound, OutcomeUnknown, PreconditionFailed, Unavailable, isAbsence } from './errors.js'
+import type { Affinity } from './patience.js'
 import { Backoff, after, now, onAbort, sleep } from './time.js'
 import type { ItemRow } from './types.js'
 
@@ -34,6 +35,7 @@ interface Lease {
   token: number
   /** When the first attempt of the last successful call began. A replayed response may be that old. */
   since: number
+  affinity: Affinity
 }
 
 const checkOptions = is.object(
@@ -49,18 +51,21 @@ const isLoss = (error: unknown): boolean => error instanceof NotFound || error i
 
 async function renew(scope: Scope, key: string, ttl_ms: number, lease: Lease, signal?: AbortSignal): Promise<void> {
   const began = now()
-  await call(scope, build.touchItem(key, { ttl_ms, if_match: lease.token }), { signal, background: true })
+  const options = { signal, background: true, queue: 'locks', affinity: lease.affinity } as const
+  await call(scope, build.touchItem(key, { ttl_ms, if_match: lease.token }), options)
   lease.since = began
 }
 
 async function take(scope: Scope, key: string, { ttl_ms, wait_ms = 30_000, signal }: LockOptions): Promise<Lease> {
   const operation = build.putItem(key, scope.cluster.hostname(), { ttl_ms, if_none_match: '*' })
+  // This request opens the connection for the renewals, but must not delay those of other locks in their queue.
+  const affinity = { most_patience_ms: ttl_ms / 2 }
   const end = now() + wait_ms
   const backoff = new Backoff()
   for (;;) {
     try {
       const since = now()
-      const lease = { token: (await bodyOf<ItemRow>(scope, operation, { signal })).revision, since }
+      const lease = { token: (await bodyOf<ItemRow>(scope, operation, { signal, affinity })).revision, since, affinity }
       if (now() - lease.since > ttl_ms / 3) await renew(scope, key, ttl_ms, lease, signal)
       return lease
     } catch (error) {
@@ -128,7 +133,8 @@ export async function withLock<T>(
     renewals.abort()
     // Without the task's fence: a handler that has lost its task still gives the lock back.
     const deadline_ms = Math.min(RELEASE_MS, cluster.deadline_ms)
-    await call({ cluster }, build.deleteItem(key, { if_match: lease.token }), { deadline_ms }).catch(
+    const release = build.deleteItem(key, { if_match: lease.token })
+    await call({ cluster }, release, { deadline_ms, queue: 'locks', affinity: lease.affinity }).catch(
       (error: unknown) => {
         if (!isLoss(error)) cluster.report(error)
       },

@@ -5,6 +5,7 @@ import type { Cluster } from './cluster.js'
 import { InvalidArgument, isRefusal, messageOf } from './errors.js'
 import { FrameParser } from './frames.js'
 import { withQuery } from './operation.js'
+import type { ResponseTimes } from './patience.js'
 import { SilenceLimit } from './silence.js'
 import { RepeatedWait, TIMED_OUT, now } from './time.js'
 
@@ -24,6 +25,7 @@ interface Stream {
   /** The names of the frames that are wanted. Others are skipped unread. */
   events: readonly string[]
   silence: SilenceLimit
+  responseTimes: ResponseTimes
   last_id?: string
 }
 
@@ -47,10 +49,19 @@ class FrameReader {
   /** The frames that the next piece completes. Never rejects. */
   async read(): Promise<Frame[]> {
     try {
-      const limit_ms = this.#stream.silence.forRead(this.#parser.heartbeat_ms)
-      const bytes = await this.#wait.for(this.#success.response.read(), limit_ms)
+      const { silence, responseTimes } = this.#stream
+      const reading = this.#success.response.read()
+      let limit_ms = Math.max(silence.forRead(this.#parser.heartbeat_ms), responseTimes.patience_ms)
+      let bytes = await this.#wait.for(reading, limit_ms)
+      // A slow cluster also sends its heartbeats late, and a new connection would add to its load.
+      for (
+        let extra_ms;
+        bytes === TIMED_OUT && (extra_ms = responseTimes.patience_ms - limit_ms) > 0;
+        limit_ms += extra_ms
+      )
+        bytes = await this.#wait.for(reading, extra_ms)
       if (typeof bytes === 'object') return this.#parse(bytes)
-      if (bytes === TIMED_OUT) this.#stream.silence.noteTimeout()
+      if (bytes === TIMED_OUT) silence.noteTimeout()
       this.ending = bytes === TIMED_OUT ? `nothing has arrived for ${limit_ms} ms` : 'the stream has ended'
     } catch (error) {
       this.ending = messageOf(error)
@@ -88,7 +99,7 @@ export async function* follow<T>(
 ): AsyncGenerator<T, void> {
   const url = targetOf(cluster, path)
   const facts = { method: 'GET', path: url.replace(/\?.*/, ''), may_be_executed: false }
-  const stream: Stream = { signal, events, silence: new SilenceLimit() }
+  const stream: Stream = { signal, events, silence: new SilenceLimit(), responseTimes: cluster.responseTimes }
   let attempts = new Attempts(cluster, signal)
   let knowsQuery = true // Nodes of format 2 take only the header, which a proxy may remove.
   let knowsHeartbeat = true // Nodes up to 0.6.0 reject the parameter.

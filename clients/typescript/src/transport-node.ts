@@ -71,14 +71,18 @@ function upload(request: http.ClientRequest, rest: Uint8Array, onProgress: () =>
   })
 }
 
+/** Unlike Node's global agents, these have no limit of connections, and ignore proxies and NODE_TLS_REJECT_UNAUTHORIZED. */
+function newPool(ca: string | undefined): { plain: http.Agent; secure: https.Agent } {
+  const options = { keepAlive: true, timeout: IDLE_MS, maxFreeSockets: MOST_IDLE }
+  return { plain: new http.Agent(options), secure: new https.Agent({ ...options, ca, rejectUnauthorized: true }) }
+}
+
 export function nodeTransport(ca: string | undefined): Transport {
-  // Agents of our own have no limit of connections, and ignore proxies and NODE_TLS_REJECT_UNAUTHORIZED.
-  const pool = { keepAlive: true, timeout: IDLE_MS, maxFreeSockets: MOST_IDLE }
-  const plain = new http.Agent(pool)
-  const secure = new https.Agent({ ...pool, ca, rejectUnauthorized: true })
+  const [usual, reserved] = [newPool(ca), newPool(ca)]
   let insecureHTTPParser: true | undefined
 
-  return ({ url, method, headers, body }, onProgress = () => undefined) => {
+  return ({ url, method, headers, body, isReserved }, onProgress = () => undefined) => {
+    const { plain, secure } = isReserved ? reserved : usual
     const isSecure = url.startsWith('https:')
     const length = body === undefined ? {} : { 'content-length': Buffer.byteLength(body) }
     const options = { method, headers: { ...headers, ...length }, agent: isSecure ? secure : plain, insecureHTTPParser }

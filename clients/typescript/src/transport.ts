@@ -6,6 +6,8 @@ export interface HttpRequest {
   method: string
   headers: Record<string, string>
   body?: string | Uint8Array
+  /** It keeps a lock or a lease. If the transport can, it uses connections that other requests cannot take. */
+  isReserved?: boolean
 }
 
 export interface HttpResponse {
