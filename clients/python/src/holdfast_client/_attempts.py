@@ -37,6 +37,8 @@ MOST_MS_PER_KIB = 1024
 LONGEST_BODY = 16 << 20
 # Cloudflare uses the statuses from 520 instead of 502 and 504.
 RETRIED = (408, 429, 502, 503, 504, *range(520, 528), 530)
+# Queued calls whose deadlines are this close gain nothing by giving way to each other.
+BATCH_MS = 1000
 # A call without a deadline raises no error during an outage, so it warns after failing this long.
 FIRST_WARNING_MS = 5000
 NEXT_WARNING_MS = 60_000
@@ -90,7 +92,12 @@ class Attempts:
         self.is_write = operation.kind != "read"
         self.key = key
         self.may_be_executed = False
-        self._index = cluster.current
+        self._affinity = affinity = operation.affinity
+        self._most_patience_ms = math.inf if affinity is None else affinity.most_patience_ms
+        self._index = self._first_index()
+        self._is_timed = True
+        self._expected_at = 0.0  # When the attempt's wait and its allowance for an upload end.
+        self._response_ms = 0.0
         self._limit_ms = FIRST_LIMIT_MS
         self._ms_per_kib = FIRST_MS_PER_KIB
         self._backoff = Backoff()
@@ -100,17 +107,41 @@ class Attempts:
         self.prepared: list[str | Failure | None] = []
         """The result of the next `authorize()`, if it is known."""
 
+    def _first_index(self) -> int:
+        index = None if self._affinity is None else self._affinity.index
+        return self.cluster.current if index is None else index
+
+    def _patience_ms(self) -> int:
+        return int(min(self.cluster.response_times.patience_ms(), self._most_patience_ms))
+
     @property
     def endpoint(self) -> Endpoint:
         return self.cluster.endpoints[self._index]
 
-    def limits_for(
-        self, request: Request, wait_ms: float = 0, deadline: float = math.inf
-    ) -> TimeLimits:
+    def begin(self, request: Request, wait_ms: float = 0, deadline: float = math.inf) -> TimeLimits:
+        """Starts to measure an attempt, and returns its limits."""
         upload_ms: float = len(request.body or b"") // 1024 * self._ms_per_kib
         if len(self.cluster.endpoints) > 1 and self._ms_per_kib == FIRST_MS_PER_KIB:
             upload_ms = min(upload_ms, (deadline - now()) / 2)  # Leaves time for another node.
-        return TimeLimits(self._limit_ms, wait_ms + upload_ms, deadline)
+        self._is_timed, self._expected_at = wait_ms == 0, now() + wait_ms + upload_ms
+        return TimeLimits(self._limit_ms, wait_ms + upload_ms, deadline, self._patience_ms)
+
+    def note_head(self) -> None:
+        self._response_ms = now() - self._expected_at
+
+    def _choose_next_start(self, status: int) -> None:
+        cluster, affinity, response_ms = self.cluster, self._affinity, self._response_ms
+        is_good = 200 <= status < 300
+        if is_good and self._failures > 0:
+            cluster.current = self._index
+        if affinity is not None:
+            is_timely = response_ms <= affinity.most_patience_ms
+            affinity.index = self._index if is_good and is_timely else None
+        if not self._is_timed or status >= 500:
+            return
+        cluster.response_times.note(response_ms)
+        if cluster.current == self._index and cluster.response_times.should_move_after(response_ms):
+            cluster.current = (self._index + 1) % len(cluster.endpoints)
 
     def authorize(self) -> str | Failure | None:
         if self.prepared:
@@ -127,10 +158,9 @@ class Attempts:
         cluster = self.cluster
         if (revision := headers.get("holdfast-revision", "")).isdecimal():
             cluster.revision = max(cluster.revision, int(revision))
+        self._choose_next_start(status)
         if 200 <= status < 300:
             self._token = "usual"
-            if self._failures > 0:
-                cluster.current = self._index
             return None
         self.may_be_executed |= self.is_write and _is_uncertain(status, headers, body)
         problem = _parse_problem(status, headers, body)
@@ -147,6 +177,8 @@ class Attempts:
 
     def note_error(self, error: BaseException, may_be_sent: bool) -> Failure:
         self.may_be_executed |= self.is_write and may_be_sent
+        if self._affinity is not None and isinstance(error, Exception):  # Not a cancellation.
+            self._affinity.index = None
         if is_untrusted(error):
             self._untrusted.add(self._index)
         if not isinstance(error, TimeoutError):
@@ -228,6 +260,9 @@ class Call(Attempts):
         self._options = options
         self._deadline_ms: float = given(options, "deadline_ms", scope.cluster.deadline_ms)
         self.end = now() + self._deadline_ms + operation.wait_ms
+        # If the node is frozen, there must be time left for another.
+        self._most_patience_ms = min(self._most_patience_ms, self._deadline_ms / 2)
+        self._last_failure: Failure | None = None
         self._warn_at: float | None = None
         self._earlier = ""
         if len(operation.body or b"") > LONGEST_BODY:
@@ -261,8 +296,8 @@ class Call(Attempts):
             headers["task-epoch"] = self._fence
         headers |= {name.lower(): value.strip() for name, value in operation.headers.items()}
         target = target if self.is_write else self._with_consistency(target)
-        skips_queue = operation.wait_ms > 0 or operation.is_urgent
-        return Request(operation.method, target, headers, operation.body, skips_queue)
+        is_reserved = self._affinity is not None
+        return Request(operation.method, target, headers, operation.body, is_reserved)
 
     def reply_of(
         self, request: Request, status: int, headers: Mapping[str, str], body: bytes
@@ -294,6 +329,29 @@ class Call(Attempts):
     def _give_up(self, failure: Failure, lead: str) -> HoldfastError:
         return self.error_of(failure, OutcomeUnknown if self.may_be_executed else Unavailable, lead)
 
+    def give_up_queued(self) -> HoldfastError:
+        """The deadline has passed in the queue, which says nothing about the endpoint."""
+        queued = Failure("it was still queued behind this client's other requests")
+        lead = f"no success within {self._deadline_ms:.0f} ms"
+        return self._give_up(self._last_failure or queued, lead)
+
+    def note_turn(self, last_end: float) -> None:
+        """Raises the call's error if its turn has come too late to send it.
+
+        `last_end` is the deadline of the last call in the queue.
+        """
+        if has_passed(self.end):
+            raise self.give_up_queued()
+        if self.end - now() < self._patience_ms() and last_end > self.end + BATCH_MS:
+            last = self._last_failure
+            reason = (
+                f"the call was not sent{' again' if last else ''}, because the cluster is too slow "
+                f"to respond in the time that the call had left{self._earlier}"
+            )
+            raise self._give_up(replace(last, reason=reason) if last else Failure(reason), "")
+        if self._failures == 0:
+            self._index = self._first_index()  # It may have changed meanwhile.
+
     def plan_retry(self, failure: Failure) -> float:
         """Returns when the next attempt begins, or raises the error of the call."""
         if self.should_refresh_token(failure):
@@ -323,5 +381,6 @@ class Call(Attempts):
             failure = replace(failure, reason=failure.reason + self._earlier)
         else:
             self._earlier = f"; earlier: {failure.reason}"
+        self._last_failure = failure
         if self.end != math.inf and has_passed(self.end):
             raise self._give_up(failure, f"no success within {self._deadline_ms:.0f} ms")

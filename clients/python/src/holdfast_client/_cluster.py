@@ -14,6 +14,7 @@ from ._hooks import Hook
 from ._io_async import AsyncPools
 from ._io_sync import Pools
 from ._options import Consistency, TokenSource
+from ._patience import ResponseTimes
 from ._time import pick
 
 if TYPE_CHECKING:
@@ -53,6 +54,7 @@ class Cluster:
         self.around_handler = around_handler
         self.current = pick(len(self.endpoints))
         """The index of the endpoint at which calls begin."""
+        self.response_times = ResponseTimes()
         self.revision = 0
         """The highest that a response has shown."""
         self.has_warned_of_headers = False

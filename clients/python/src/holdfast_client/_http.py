@@ -2,7 +2,7 @@
 
 import math
 import ssl
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from itertools import chain
 
@@ -12,7 +12,7 @@ from ._version import __version__
 
 USER_AGENT = f"holdfast-client-python/{__version__}"
 PIECE_BYTES = 1 << 16
-# More calls than these wait for their turn. Streams and polls are not limited.
+# Further calls of the same queue wait for their turn. Streams and polls are not limited.
 MOST_CALLS = 100
 FAILURES = (OSError,)  # Includes timeouts and TLS errors.
 
@@ -29,13 +29,24 @@ class TimeLimits:
     response_ms: float = 0
     """Extra time from the last byte sent to the head of the response."""
     deadline: float = math.inf
+    patience_ms: Callable[[], float] = lambda: 0
+    """Returns how long a slow cluster is worth waiting for. It replaces a shorter `silence_ms`."""
+
+    def _end_after(self, began: float) -> float:
+        return min(began + max(self.silence_ms, self.patience_ms()), self.deadline)
 
     def next_end(self) -> float:
         """For a connection, or the next piece of the response's body."""
-        return min(now() + self.silence_ms, self.deadline)
+        return self._end_after(now())
 
     def end_after_sending(self) -> float:
-        return min(now() + self.silence_ms + self.response_ms, self.deadline)
+        return self._end_after(now() + self.response_ms)
+
+    def ends_of_wait(self) -> Iterator[float]:
+        """Yields `end_after_sending()`, and then a later time whenever the patience has risen."""
+        began, end = now() + self.response_ms, -math.inf
+        while (later := self._end_after(began)) > end:
+            yield (end := later)
 
 
 @dataclass(frozen=True)
@@ -44,8 +55,8 @@ class Request:
     target: str
     headers: Mapping[str, str] = field(repr=False)
     body: bytes | None = None
-    waits: bool = False
-    """The node may keep the connection for long."""
+    is_reserved: bool = False
+    """It keeps a lock or a lease, so it uses connections that other requests cannot take."""
 
     def _head(self, endpoint: Endpoint, authorization: str | None) -> bytes:
         headers = {"host": endpoint.authority, "user-agent": USER_AGENT, **self.headers}

@@ -14,7 +14,7 @@ Connection = TypeVar("Connection")
 
 # Shorter than the idle time after which nodes and most balancers close a connection.
 LONGEST_IDLE_MS = 25_000
-# For each endpoint. It leaves room for polls, which do not count as calls.
+# For each endpoint, and again for its reserved connections. It leaves room for long polls.
 MOST_IDLE = 2 * MOST_CALLS
 
 
@@ -30,22 +30,25 @@ def is_stale(descriptor: int) -> bool:
 
 
 class Idle(Generic[Connection]):
-    """Threads share it without a lock, which a fork or a signal handler could find taken."""
+    """The idle connections to each endpoint. Those of locks and leases are reserved for these.
+
+    Threads share it without a lock, which a fork or a signal handler could find taken.
+    """
 
     def __init__(self) -> None:
-        self._queues: dict[Endpoint, deque[tuple[float, Connection]]] = {}
+        self._queues: dict[tuple[Endpoint, bool], deque[tuple[float, Connection]]] = {}
 
-    def add(self, endpoint: Endpoint, connection: Connection) -> bool:
+    def add(self, endpoint: Endpoint, is_reserved: bool, connection: Connection) -> bool:
         """Returns False if there is no room."""
-        queue = self._queues.setdefault(endpoint, deque())
+        queue = self._queues.setdefault((endpoint, is_reserved), deque())
         if has_room := len(queue) < MOST_IDLE:
             queue.append((now(), connection))
         return has_room
 
-    def take(self, endpoint: Endpoint) -> Connection | None:
+    def take(self, endpoint: Endpoint, is_reserved: bool) -> Connection | None:
         """The most recently used one, so that surplus connections expire."""
         try:
-            return self._queues[endpoint].pop()[1]
+            return self._queues[endpoint, is_reserved].pop()[1]
         except LookupError:
             return None
 

@@ -4,9 +4,9 @@ import asyncio
 import math
 import os
 import ssl
-from collections.abc import AsyncGenerator, AsyncIterator
-from contextlib import AbstractContextManager, asynccontextmanager
-from typing import TYPE_CHECKING
+from collections.abc import AsyncGenerator
+from contextlib import AbstractContextManager, suppress
+from typing import TYPE_CHECKING, get_args
 from weakref import WeakKeyDictionary
 
 import anyio
@@ -15,6 +15,7 @@ from anyio.abc import ByteStream, SocketAttribute
 
 from ._http import MOST_CALLS, PIECE_BYTES, Request, TimeLimits
 from ._idle import Idle, is_stale
+from ._operation import QueueName
 from ._response import ResponseReader
 from ._settings import Endpoint
 from ._time import seconds_until
@@ -63,9 +64,16 @@ class _Connection:
         self.response.feed(data)
 
 
+class _Queue:
+    def __init__(self) -> None:
+        self.places = asyncio.Semaphore(MOST_CALLS)
+        self.last_end = -math.inf
+        """The deadline of the last call that had to wait."""
+
+
 class _Connections:
     def __init__(self, trust: ssl.SSLContext | None) -> None:
-        self.turns = asyncio.Semaphore(MOST_CALLS)
+        self.queues = {name: _Queue() for name in get_args(QueueName)}
         self._trust = trust
         self._idle = Idle[_Connection]()
         self._all: set[_Connection] = set()
@@ -80,10 +88,10 @@ class _Connections:
             for connection in list(connections) if pid == os.getpid() else ():
                 await connection.stream.aclose()
 
-    async def take(self, endpoint: Endpoint, limits: TimeLimits) -> _Connection:
+    async def take(self, endpoint: Endpoint, is_reserved: bool, limits: TimeLimits) -> _Connection:
         for expired in self._idle.take_expired():
             await self._close(expired)
-        while connection := self._idle.take(endpoint):
+        while connection := self._idle.take(endpoint, is_reserved):
             if not is_stale(connection.socket.fileno()):
                 return connection
             await self._close(connection)
@@ -92,10 +100,9 @@ class _Connections:
         self._all.add(connection)
         return connection
 
-    async def release(self, connection: _Connection) -> None:
-        if not (
-            connection.response.is_reusable and self._idle.add(connection.endpoint, connection)
-        ):
+    async def release(self, connection: _Connection, is_reserved: bool) -> None:
+        is_reusable = connection.response.is_reusable
+        if not (is_reusable and self._idle.add(connection.endpoint, is_reserved, connection)):
             await self._close(connection)
 
     async def _connect(self, endpoint: Endpoint) -> ByteStream:
@@ -150,18 +157,32 @@ async def prepare_token(call: "Call") -> None:
         timer.cancel()
 
 
-@asynccontextmanager
-async def turn(cluster: "Cluster", request: Request, end: float) -> AsyncIterator[None]:
-    """Raises TimeoutError if too many other calls are under way until the time `end`."""
-    turns = (await cluster.async_pools.get()).turns
-    if not request.waits:
-        async with until(end if turns.locked() else math.inf):
-            await turns.acquire()
-    try:
-        yield
-    finally:
-        if not request.waits:
-            turns.release()
+class AsyncTurn:
+    """A call's place among the requests in flight."""
+
+    def __init__(self) -> None:
+        self._queue: _Queue | None = None
+
+    async def take(self, call: "Call", name: QueueName) -> None:
+        """Waits for a place, unless it has one. Raises the call's error if that takes too long."""
+        if self._queue is not None:
+            return
+        queue = (await call.cluster.async_pools.get()).queues[name]
+        if must_wait := queue.places.locked():
+            queue.last_end = call.end
+        try:
+            async with until(call.end if must_wait else math.inf):
+                await queue.places.acquire()
+        except TimeoutError:
+            raise call.give_up_queued() from None
+        self._queue = queue
+        if must_wait:
+            call.note_turn(queue.last_end)
+
+    def leave(self) -> None:
+        queue, self._queue = self._queue, None
+        if queue is not None:
+            queue.places.release()
 
 
 class AsyncExchange:
@@ -170,6 +191,7 @@ class AsyncExchange:
     def __init__(self, cluster: "Cluster") -> None:
         self._pools = cluster.async_pools
         self._connection: _Connection | None = None
+        self._is_reserved = False
         self.may_be_sent = False
 
     async def send(
@@ -177,7 +199,9 @@ class AsyncExchange:
     ) -> tuple[int, dict[str, str]]:
         pieces = request.pieces(endpoint, authorization)
         self._connections = await self._pools.get()
-        connection = self._connection = await self._connections.take(endpoint, limits)
+        self._is_reserved = request.is_reserved
+        connection = await self._connections.take(endpoint, request.is_reserved, limits)
+        self._connection = connection
         response = connection.response
         response.expect(request)
         self.may_be_sent = True
@@ -187,10 +211,13 @@ class AsyncExchange:
                     await connection.stream.send(piece)
         except (*_DISCONNECTS, ssl.SSLError):
             response.keeps_alive = False  # The server may have responded before it disconnected.
-        async with until(limits.end_after_sending()):
-            while not response.status:
-                await connection.receive()
-        return response.status, response.headers
+        for end in limits.ends_of_wait():
+            with suppress(TimeoutError):
+                async with until(end):
+                    while not response.status:
+                        await connection.receive()
+                return response.status, response.headers
+        raise TimeoutError
 
     async def read(self, limits: TimeLimits) -> bytes | None:
         """The next piece of the body, or None at its end."""
@@ -206,4 +233,4 @@ class AsyncExchange:
         """The connection is used again only if the response was read to its end."""
         connection, self._connection = self._connection, None
         if connection is not None:
-            await self._connections.release(connection)
+            await self._connections.release(connection, self._is_reserved)

@@ -6,14 +6,14 @@ import socket
 import ssl
 import threading
 import weakref
-from collections.abc import Iterator
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import AbstractContextManager, nullcontext, suppress
 from socket import create_connection
 from time import sleep
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, get_args
 
 from ._http import MOST_CALLS, PIECE_BYTES, Request, TimeLimits
 from ._idle import Idle, is_stale
+from ._operation import QueueName
 from ._response import ResponseReader
 from ._settings import Endpoint
 from ._time import seconds_until
@@ -58,10 +58,17 @@ def _addresses_of(host: str, port: int) -> list[tuple[str, int]]:
     return [(f"{ip}%{v6[1]}" if v6 and v6[1] else ip, port) for *_, (ip, port, *v6) in rows]
 
 
+class _Queue:
+    def __init__(self) -> None:
+        self.places = threading.Semaphore(MOST_CALLS)
+        self.last_end = -math.inf
+        """The deadline of the last call that had to wait."""
+
+
 class _Connections:
     def __init__(self, trust: ssl.SSLContext | None) -> None:
         self.pid = os.getpid()
-        self.turns = threading.Semaphore(MOST_CALLS)
+        self.queues = {name: _Queue() for name in get_args(QueueName)}
         self._trust = trust
         self._idle = Idle[_Connection]()
         self._working: dict[Endpoint, tuple[str, int]] = {}
@@ -74,10 +81,10 @@ class _Connections:
         for connection in list(connections):
             connection.stream.close()
 
-    def take(self, endpoint: Endpoint, limits: TimeLimits) -> _Connection:
+    def take(self, endpoint: Endpoint, is_reserved: bool, limits: TimeLimits) -> _Connection:
         for expired in self._idle.take_expired():
             self._close(expired)
-        while connection := self._idle.take(endpoint):
+        while connection := self._idle.take(endpoint, is_reserved):
             if not is_stale(connection.stream.fileno()):
                 return connection
             self._close(connection)
@@ -85,10 +92,9 @@ class _Connections:
         self._all.add(connection)
         return connection
 
-    def release(self, connection: _Connection) -> None:
-        if not (
-            connection.response.is_reusable and self._idle.add(connection.endpoint, connection)
-        ):
+    def release(self, connection: _Connection, is_reserved: bool) -> None:
+        is_reusable = connection.response.is_reusable
+        if not (is_reusable and self._idle.add(connection.endpoint, is_reserved, connection)):
             self._close(connection)
 
     def _close(self, connection: _Connection) -> None:
@@ -143,19 +149,30 @@ def prepare_token(call: "Call") -> None:
     """The background thread does not use the blocking client."""
 
 
-@contextmanager
-def turn(cluster: "Cluster", request: Request, end: float) -> Iterator[None]:
-    """Raises TimeoutError if too many other calls are under way until the time `end`."""
-    turns = cluster.sync_pools.get().turns
-    if not request.waits and not turns.acquire(
-        timeout=None if end == math.inf else seconds_until(end)
-    ):
-        raise TimeoutError
-    try:
-        yield
-    finally:
-        if not request.waits:
-            turns.release()
+class Turn:
+    """A call's place among the requests in flight."""
+
+    def __init__(self) -> None:
+        self._queue: _Queue | None = None
+
+    def take(self, call: "Call", name: QueueName) -> None:
+        """Waits for a place, unless it has one. Raises the call's error if that takes too long."""
+        if self._queue is not None:
+            return
+        queue = call.cluster.sync_pools.get().queues[name]
+        if must_wait := not queue.places.acquire(blocking=False):
+            queue.last_end = call.end
+            timeout = None if call.end == math.inf else seconds_until(call.end)
+            if not queue.places.acquire(timeout=timeout):
+                raise call.give_up_queued()
+        self._queue = queue
+        if must_wait:
+            call.note_turn(queue.last_end)
+
+    def leave(self) -> None:
+        queue, self._queue = self._queue, None
+        if queue is not None:
+            queue.places.release()
 
 
 class Exchange:
@@ -164,13 +181,16 @@ class Exchange:
     def __init__(self, cluster: "Cluster") -> None:
         self._connections = cluster.sync_pools.get()
         self._connection: _Connection | None = None
+        self._is_reserved = False
         self.may_be_sent = False
 
     def send(
         self, request: Request, endpoint: Endpoint, authorization: str | None, limits: TimeLimits
     ) -> tuple[int, dict[str, str]]:
         pieces = request.pieces(endpoint, authorization)
-        connection = self._connection = self._connections.take(endpoint, limits)
+        self._is_reserved = request.is_reserved
+        connection = self._connections.take(endpoint, request.is_reserved, limits)
+        self._connection = connection
         response = connection.response
         response.expect(request)
         self.may_be_sent = True
@@ -179,10 +199,12 @@ class Exchange:
                 connection.send(piece, limits.end_after_sending())
         except (ConnectionError, ssl.SSLError):
             response.keeps_alive = False  # The server may have responded before it disconnected.
-        end = limits.end_after_sending()
-        while not response.status:
-            connection.receive(end)
-        return response.status, response.headers
+        for end in limits.ends_of_wait():
+            with suppress(TimeoutError):
+                while not response.status:
+                    connection.receive(end)
+                return response.status, response.headers
+        raise TimeoutError
 
     def read(self, limits: TimeLimits) -> bytes | None:
         """The next piece of the body, or None at its end."""
@@ -198,4 +220,4 @@ class Exchange:
         """The connection is used again only if the response was read to its end."""
         connection, self._connection = self._connection, None
         if connection is not None:
-            self._connections.release(connection)
+            self._connections.release(connection, self._is_reserved)

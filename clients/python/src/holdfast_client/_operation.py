@@ -10,8 +10,10 @@ from urllib.parse import quote
 
 from ._checks import BYTES
 from ._options import UNSET
+from ._patience import Affinity
 
 Options = Mapping[str, Any]
+QueueName = Literal["calls", "locks"]
 
 
 @dataclass(frozen=True)
@@ -27,8 +29,10 @@ class Operation:
     wait_ms: float = 0
     """How long the node may wait before it answers."""
     or_skip: bool = False
-    is_urgent: bool = False
-    """It does not queue behind other calls, so its sender must limit the number in flight."""
+    queue: QueueName | None = "calls"
+    """Where it waits if many requests are in flight. With None, its sender limits their number."""
+    affinity: Affinity | None = None
+    """For the requests of a lock or an instance."""
     item_key: str | None = None
     """It reads this item, which `read_items` can also do if a gateway hides the headers."""
 

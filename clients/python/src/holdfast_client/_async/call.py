@@ -6,10 +6,10 @@ from contextlib import aclosing
 from .._attempts import Call, Failure
 from .._background import thread
 from .._cluster import Scope
-from .._errors import NotFound, is_absence
+from .._errors import HoldfastError, NotFound, is_absence
 from .._hooks import RequestInfo, around_request
 from .._http import FAILURES, TimeLimits
-from .._io_async import AsyncExchange, prepare_token, sleep_until, turn
+from .._io_async import AsyncExchange, AsyncTurn, prepare_token, sleep_until
 from .._operation import Operation, Options, read_items
 from .._replies import ItemsReply, names_item
 from .._rows import Reply
@@ -23,17 +23,23 @@ async def read_body(exchange: AsyncExchange, limits: TimeLimits) -> bytes:
     return b"".join(pieces)
 
 
-async def _attempt(state: Call, operation: Operation) -> Reply | Failure:
+async def _attempt(state: Call, operation: Operation, turn: AsyncTurn) -> Reply | Failure:
     request = state.request_of(operation)
     exchange = AsyncExchange(state.cluster)
     try:
         await prepare_token(state)
-        async with turn(state.cluster, request, state.end), aclosing(exchange):
+        # A request that waits at the node could hold up the very call that it waits for.
+        if operation.queue is not None and operation.wait_ms == 0:
+            await turn.take(state, operation.queue)
+        async with aclosing(exchange):
             if isinstance(authorization := state.authorize(), Failure):
                 return authorization
-            limits = state.limits_for(request, operation.wait_ms, state.end)
+            limits = state.begin(request, operation.wait_ms, state.end)
             status, headers = await exchange.send(request, state.endpoint, authorization, limits)
+            state.note_head()
             body = await read_body(exchange, limits)
+    except HoldfastError:
+        raise  # The call has ended in its queue.
     except BaseException as error:
         failure = state.note_error(error, exchange.may_be_sent)
         if isinstance(error, FAILURES):
@@ -46,17 +52,21 @@ async def _attempt(state: Call, operation: Operation) -> Reply | Failure:
 async def _attempts(
     state: Call, operation: Operation, renew: Callable[[float], Operation] | None
 ) -> Reply:
+    turn = AsyncTurn()
     try:
         while True:
             began = now()
-            if isinstance(outcome := await _attempt(state, operation), Reply):
+            if isinstance(outcome := await _attempt(state, operation, turn), Reply):
                 return outcome
             if outcome.may_be_value and (key := operation.item_key) is not None:
                 # A gateway may allow only GET, so a refusal never becomes the outcome of the call.
-                second = await _attempt(state, read_items([key]))
+                second = await _attempt(state, read_items([key]), turn)
                 if isinstance(second, Reply) and names_item(second.body, key):
                     return ItemsReply(second.status, second.headers, second.body)
                 outcome = state.note_missing_headers(outcome)
+            # After a timeout, only the next, longer attempt can show how slow the cluster is.
+            if not outcome.is_timeout:
+                turn.leave()
             retry_at = state.plan_retry(outcome)
             state.on_wait()
             await sleep_until(retry_at)
@@ -66,6 +76,8 @@ async def _attempts(
         if state.may_be_executed and not isinstance(error, Exception):  # The caller has cancelled.
             error.add_note(f"{state.method} {state.path}{state.outcome}")
         raise
+    finally:
+        turn.leave()
 
 
 async def call(

@@ -3,6 +3,7 @@
 import socket
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from dataclasses import replace
 
 from .. import _builders as build
 from .. import _checks as check
@@ -19,16 +20,21 @@ from .._errors import (
     logger,
 )
 from .._io_async import cleaning_up, sleep_until
+from .._patience import Affinity
 from .._time import Backoff, has_passed, now
 from .call import call
 
 RELEASE_MS = 5000
 
 
-async def _take(scope: Scope, key: str, ttl_ms: float, end: float) -> tuple[Lock, float]:
-    """Also returns when the last call began: a replayed response may be that old."""
+async def _take(
+    scope: Scope, key: str, ttl_ms: float, affinity: Affinity, end: float
+) -> tuple[Lock, float]:
+    """Returns the lock, and when its last call began, because a replayed response is that old."""
     options = {"ttl_ms": ttl_ms, "if_none_match": "*"}
     operation = build.write_item("PUT", key, socket.gethostname(), options, {})
+    # This request opens the connection for the release, but must not delay others in their queue.
+    operation = replace(operation, affinity=affinity)
     backoff = Backoff()
     while True:
         try:
@@ -36,7 +42,7 @@ async def _take(scope: Scope, key: str, ttl_ms: float, end: float) -> tuple[Lock
             lock = Lock(key, (await call(scope, operation, {})).body["revision"])
             if now() - since > ttl_ms / 3:
                 since = now()
-                await call(scope, renewal_of(lock, ttl_ms), {})
+                await call(scope, renewal_of(lock, ttl_ms, affinity), {})
             return lock, since
         except HoldfastError as error:
             may_pass = isinstance(error, PreconditionFailed | Unavailable | OutcomeUnknown)
@@ -45,9 +51,10 @@ async def _take(scope: Scope, key: str, ttl_ms: float, end: float) -> tuple[Lock
         await sleep_until(min(now() + backoff.next(), end))
 
 
-async def _release(scope: Scope, lock: Lock) -> None:
+async def _release(scope: Scope, lock: Lock, affinity: Affinity) -> None:
     path = build.item_path(lock.key)
     operation = build.plain("DELETE", path, {"if_match": lock.token}, check.CONDITIONS)
+    operation = replace(operation, queue="locks", affinity=affinity)
     options = {"deadline_ms": min(RELEASE_MS, scope.cluster.deadline_ms)}
     try:
         # Without the task's fence: a handler that has lost its task still gives the lock back.
@@ -62,11 +69,12 @@ async def hold(scope: Scope, key: str, ttl_ms: float, wait_ms: float) -> AsyncIt
     check.milliseconds(ttl_ms, "ttl_ms")
     check.rule(lambda value: value >= 1, "at least 1")(ttl_ms, "ttl_ms")
     check.limit_ms(wait_ms, "wait_ms")
-    lock, since = await _take(scope, key, ttl_ms, now() + wait_ms)
-    renewals = thread.start(keep, scope.for_background(), lock, ttl_ms, since)
+    affinity = Affinity(ttl_ms / 2)
+    lock, since = await _take(scope, key, ttl_ms, affinity, now() + wait_ms)
+    renewals = thread.start(keep, scope.for_background(), lock, ttl_ms, affinity, since)
     try:
         yield lock
     finally:
         renewals.cancel()
         with cleaning_up():
-            await _release(scope, lock)
+            await _release(scope, lock, affinity)

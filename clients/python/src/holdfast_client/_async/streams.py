@@ -1,7 +1,7 @@
 """Streams, which continue at the next endpoint whenever they end."""
 
 from collections.abc import AsyncGenerator, Mapping
-from contextlib import aclosing
+from contextlib import aclosing, suppress
 from dataclasses import replace
 from typing import Any
 
@@ -25,9 +25,10 @@ SHORTEST_MS = 5000  # A stream that ends sooner is a failed attempt, so that rec
 async def _open(attempts: Attempts, exchange: AsyncExchange, request: Request) -> Failure | None:
     if isinstance(authorization := attempts.authorize(), Failure):
         return authorization
-    limits = attempts.limits_for(request)
+    limits = attempts.begin(request)
     try:
         status, headers = await exchange.send(request, attempts.endpoint, authorization, limits)
+        attempts.note_head()
         body = b"" if status == 200 else await read_body(exchange, limits)
     except FAILURES as error:
         return attempts.note_error(error, False)
@@ -37,23 +38,25 @@ async def _open(attempts: Attempts, exchange: AsyncExchange, request: Request) -
     return failure
 
 
-async def _next_piece(exchange: AsyncExchange, limit_ms: float) -> bytes | None:
-    due_at = now() + limit_ms
-    try:
-        return await exchange.read(TimeLimits(limit_ms))
-    except TimeoutError:
-        if not has_passed(due_at + 1):
-            raise  # A punctual timer: the process was not blocked.
-    return await exchange.read(TimeLimits(TURN_MS))
+async def _next_piece(exchange: AsyncExchange, limits: TimeLimits) -> bytes | None:
+    for end in limits.ends_of_wait():
+        with suppress(TimeoutError):
+            return await exchange.read(TimeLimits(end - now()))
+        if has_passed(end + 1):  # The timer was late, so the process was blocked.
+            with suppress(TimeoutError):
+                return await exchange.read(TimeLimits(TURN_MS))
+    raise TimeoutError
 
 
 async def _read(
-    exchange: AsyncExchange, parser: FrameParser, silence: SilenceLimit
+    cluster: Cluster, exchange: AsyncExchange, parser: FrameParser, silence: SilenceLimit
 ) -> list[Any] | str:
     """The next frames, or why the stream has ended."""
     limit_ms = silence.for_read(parser.heartbeat_ms)
+    # A slow cluster also sends its heartbeats late, and a new connection would add to its load.
+    limits = TimeLimits(limit_ms, patience_ms=cluster.response_times.patience_ms)
     try:
-        piece = await _next_piece(exchange, limit_ms)
+        piece = await _next_piece(exchange, limits)
         return "the stream has ended" if piece is None else parser.push(piece)
     except TimeoutError:
         silence.note_timeout()
@@ -75,14 +78,16 @@ async def batches(
         headers = {"accept": "text/event-stream"} | ({"last-event-id": last_id} if last_id else {})
         resumed = with_query(path, {"lastEventId": last_id}) if knows_query and last_id else path
         asked = with_query(resumed, {"heartbeat_ms": heartbeat_ms}) if knows_heartbeat else resumed
-        request = Request("GET", target_of(cluster, asked), headers, waits=True)
+        request = Request("GET", target_of(cluster, asked), headers)
         has_lasted = False
         async with aclosing(AsyncExchange(cluster)) as exchange:
             if (failure := await _open(attempts, exchange, request)) is None:
                 parser = FrameParser(kinds, last_id)
                 opened = now()
                 yield [Open()]
-                while not isinstance(frames := await _read(exchange, parser, silence), str):
+                while not isinstance(
+                    frames := await _read(cluster, exchange, parser, silence), str
+                ):
                     if frames:
                         yield frames
                 last_id, has_lasted = parser.last_id, has_passed(opened + SHORTEST_MS)

@@ -10,6 +10,7 @@ from .._cluster import Scope
 from .._errors import HoldfastError, is_absence, is_refusal, logger
 from .._io_async import sleep_until
 from .._operation import Operation, encode, with_query, write
+from .._patience import Affinity
 from .._rows import TaskRow, load
 from .._time import UPGRADE_CHECK_MS, Backoff, now
 from .commits import FOREVER, SHARED_BYTES, Commits, resolve
@@ -74,6 +75,7 @@ class Registration:
         self._settings = owner.settings
         self._path = f"agents/{owner.settings.agent_id}/instances/{name}"
         self._capacity = capacity
+        self._affinity = Affinity(owner.settings.ttl_ms / 4)  # A poll also waits for up to a third.
         self._holding: dict[str, Run] = {}  # Until their outcomes are acknowledged, by task id.
         self._completions: dict[Run, _Completion] = {}
         self._completion_bytes = 0
@@ -112,7 +114,7 @@ class Registration:
         leave = write("DELETE", with_query(self._path, {"epoch": self.epoch}))
         try:
             await call_unless_absent(
-                self._owner.scope, replace(leave, is_urgent=True), {"deadline_ms": deadline_ms}
+                self._owner.scope, replace(leave, queue=None), {"deadline_ms": deadline_ms}
             )
         except HoldfastError as error:
             logger.warning("the worker stays registered until its lease ends: %s", error)
@@ -165,7 +167,7 @@ class Registration:
 
     async def _register(self) -> int:
         body = {name: getattr(self._settings, name) for name in ("ttl_ms", "address", "metadata")}
-        operation = replace(write("PUT", self._path, body), is_urgent=True)
+        operation = replace(write("PUT", self._path, body), queue=None, affinity=self._affinity)
 
         def renew(began: float) -> Operation:
             self._note_failure(began)
@@ -208,7 +210,15 @@ class Registration:
             entries = b",".join(each.entry for each in self._completions.values())
             body = b'%s,"complete":[%s]}' % (body[:-1], entries)
         path = f"{self._path}/poll"
-        return Operation("POST", path, "repeatable", body=body, wait_ms=wait_ms, is_urgent=True)
+        return Operation(
+            "POST",
+            path,
+            "repeatable",
+            body=body,
+            wait_ms=wait_ms,
+            queue=None,
+            affinity=self._affinity,
+        )
 
     async def _poll(self) -> None:
         try:

@@ -1,5 +1,7 @@
 """Renews a lock while it is held."""
 
+from dataclasses import replace
+
 from .. import _builders as build
 from .._async.call import call
 from .._cluster import Scope
@@ -7,11 +9,13 @@ from .._collector import Lock
 from .._errors import HoldfastError, logger
 from .._io_async import sleep_until, until
 from .._operation import Operation
+from .._patience import Affinity
 from .._time import Backoff, now
 
 
-def renewal_of(lock: Lock, ttl_ms: float) -> Operation:
-    return build.touch_item(lock.key, {"ttl_ms": ttl_ms, "if_match": lock.token}, {})
+def renewal_of(lock: Lock, ttl_ms: float, affinity: Affinity) -> Operation:
+    touch = build.touch_item(lock.key, {"ttl_ms": ttl_ms, "if_match": lock.token}, {})
+    return replace(touch, queue="locks", affinity=affinity)
 
 
 async def _renew(scope: Scope, operation: Operation) -> float | None:
@@ -29,13 +33,15 @@ async def _renew(scope: Scope, operation: Operation) -> float | None:
         await sleep_until(now() + backoff.next())
 
 
-async def keep(scope: Scope, lock: Lock, ttl_ms: float, since: float | None) -> None:
+async def keep(
+    scope: Scope, lock: Lock, ttl_ms: float, affinity: Affinity, since: float | None
+) -> None:
     """Runs until it is cancelled, or the lock can no longer be relied on."""
     while since is not None:
         try:
             async with until(since + ttl_ms):
                 await sleep_until(since + ttl_ms / 3)
-                since = await _renew(scope, renewal_of(lock, ttl_ms))
+                since = await _renew(scope, renewal_of(lock, ttl_ms, affinity))
         except TimeoutError:
             since = None
     logger.warning("the lock %r is lost", lock.key)

@@ -7,10 +7,10 @@ from contextlib import closing
 from .._attempts import Call, Failure
 from .._background import thread
 from .._cluster import Scope
-from .._errors import NotFound, is_absence
+from .._errors import HoldfastError, NotFound, is_absence
 from .._hooks import RequestInfo, around_request
 from .._http import FAILURES, TimeLimits
-from .._io_sync import Exchange, prepare_token, sleep_until, turn
+from .._io_sync import Exchange, Turn, prepare_token, sleep_until
 from .._operation import Operation, Options, read_items
 from .._replies import ItemsReply, names_item
 from .._rows import Reply
@@ -24,17 +24,23 @@ def read_body(exchange: Exchange, limits: TimeLimits) -> bytes:
     return b"".join(pieces)
 
 
-def _attempt(state: Call, operation: Operation) -> Reply | Failure:
+def _attempt(state: Call, operation: Operation, turn: Turn) -> Reply | Failure:
     request = state.request_of(operation)
     exchange = Exchange(state.cluster)
     try:
         prepare_token(state)
-        with turn(state.cluster, request, state.end), closing(exchange):
+        # A request that waits at the node could hold up the very call that it waits for.
+        if operation.queue is not None and operation.wait_ms == 0:
+            turn.take(state, operation.queue)
+        with closing(exchange):
             if isinstance(authorization := state.authorize(), Failure):
                 return authorization
-            limits = state.limits_for(request, operation.wait_ms, state.end)
+            limits = state.begin(request, operation.wait_ms, state.end)
             status, headers = exchange.send(request, state.endpoint, authorization, limits)
+            state.note_head()
             body = read_body(exchange, limits)
+    except HoldfastError:
+        raise  # The call has ended in its queue.
     except BaseException as error:
         failure = state.note_error(error, exchange.may_be_sent)
         if isinstance(error, FAILURES):
@@ -47,17 +53,21 @@ def _attempt(state: Call, operation: Operation) -> Reply | Failure:
 def _attempts(
     state: Call, operation: Operation, renew: Callable[[float], Operation] | None
 ) -> Reply:
+    turn = Turn()
     try:
         while True:
             began = now()
-            if isinstance(outcome := _attempt(state, operation), Reply):
+            if isinstance(outcome := _attempt(state, operation, turn), Reply):
                 return outcome
             if outcome.may_be_value and (key := operation.item_key) is not None:
                 # A gateway may allow only GET, so a refusal never becomes the outcome of the call.
-                second = _attempt(state, read_items([key]))
+                second = _attempt(state, read_items([key]), turn)
                 if isinstance(second, Reply) and names_item(second.body, key):
                     return ItemsReply(second.status, second.headers, second.body)
                 outcome = state.note_missing_headers(outcome)
+            # After a timeout, only the next, longer attempt can show how slow the cluster is.
+            if not outcome.is_timeout:
+                turn.leave()
             retry_at = state.plan_retry(outcome)
             state.on_wait()
             sleep_until(retry_at)
@@ -67,6 +77,8 @@ def _attempts(
         if state.may_be_executed and not isinstance(error, Exception):  # The caller has cancelled.
             error.add_note(f"{state.method} {state.path}{state.outcome}")
         raise
+    finally:
+        turn.leave()
 
 
 def call(

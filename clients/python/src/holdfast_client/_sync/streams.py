@@ -2,7 +2,7 @@
 """Streams, which continue at the next endpoint whenever they end."""
 
 from collections.abc import Generator, Mapping
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import replace
 from typing import Any
 
@@ -26,9 +26,10 @@ SHORTEST_MS = 5000  # A stream that ends sooner is a failed attempt, so that rec
 def _open(attempts: Attempts, exchange: Exchange, request: Request) -> Failure | None:
     if isinstance(authorization := attempts.authorize(), Failure):
         return authorization
-    limits = attempts.limits_for(request)
+    limits = attempts.begin(request)
     try:
         status, headers = exchange.send(request, attempts.endpoint, authorization, limits)
+        attempts.note_head()
         body = b"" if status == 200 else read_body(exchange, limits)
     except FAILURES as error:
         return attempts.note_error(error, False)
@@ -38,21 +39,25 @@ def _open(attempts: Attempts, exchange: Exchange, request: Request) -> Failure |
     return failure
 
 
-def _next_piece(exchange: Exchange, limit_ms: float) -> bytes | None:
-    due_at = now() + limit_ms
-    try:
-        return exchange.read(TimeLimits(limit_ms))
-    except TimeoutError:
-        if not has_passed(due_at + 1):
-            raise  # A punctual timer: the process was not blocked.
-    return exchange.read(TimeLimits(TURN_MS))
+def _next_piece(exchange: Exchange, limits: TimeLimits) -> bytes | None:
+    for end in limits.ends_of_wait():
+        with suppress(TimeoutError):
+            return exchange.read(TimeLimits(end - now()))
+        if has_passed(end + 1):  # The timer was late, so the process was blocked.
+            with suppress(TimeoutError):
+                return exchange.read(TimeLimits(TURN_MS))
+    raise TimeoutError
 
 
-def _read(exchange: Exchange, parser: FrameParser, silence: SilenceLimit) -> list[Any] | str:
+def _read(
+    cluster: Cluster, exchange: Exchange, parser: FrameParser, silence: SilenceLimit
+) -> list[Any] | str:
     """The next frames, or why the stream has ended."""
     limit_ms = silence.for_read(parser.heartbeat_ms)
+    # A slow cluster also sends its heartbeats late, and a new connection would add to its load.
+    limits = TimeLimits(limit_ms, patience_ms=cluster.response_times.patience_ms)
     try:
-        piece = _next_piece(exchange, limit_ms)
+        piece = _next_piece(exchange, limits)
         return "the stream has ended" if piece is None else parser.push(piece)
     except TimeoutError:
         silence.note_timeout()
@@ -74,14 +79,14 @@ def batches(
         headers = {"accept": "text/event-stream"} | ({"last-event-id": last_id} if last_id else {})
         resumed = with_query(path, {"lastEventId": last_id}) if knows_query and last_id else path
         asked = with_query(resumed, {"heartbeat_ms": heartbeat_ms}) if knows_heartbeat else resumed
-        request = Request("GET", target_of(cluster, asked), headers, waits=True)
+        request = Request("GET", target_of(cluster, asked), headers)
         has_lasted = False
         with closing(Exchange(cluster)) as exchange:
             if (failure := _open(attempts, exchange, request)) is None:
                 parser = FrameParser(kinds, last_id)
                 opened = now()
                 yield [Open()]
-                while not isinstance(frames := _read(exchange, parser, silence), str):
+                while not isinstance(frames := _read(cluster, exchange, parser, silence), str):
                     if frames:
                         yield frames
                 last_id, has_lasted = parser.last_id, has_passed(opened + SHORTEST_MS)

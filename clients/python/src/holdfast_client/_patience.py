@@ -1,0 +1,62 @@
+"""Tells a slow cluster from a frozen node, by the response times that the client has recently seen.
+
+A node executes a request even if its client has left, so a client that retries too early multiplies
+the load. A frozen node sends no responses, and a single slow response is ignored, so neither
+extends any wait.
+"""
+
+import math
+from dataclasses import dataclass
+
+from ._time import now
+
+HALF_LIFE_MS = 10_000
+LONGEST_RESPONSE_MS = 8000
+SLOW_MS = 2000
+MOVE_INTERVAL_MS = 10_000
+
+
+def _decay_since(time: float) -> float:
+    return math.pow(0.5, max(now() - time, 0) / HALF_LIFE_MS)
+
+
+class ResponseTimes:
+    """Threads share it without a lock. At worst, a response is not counted."""
+
+    def __init__(self) -> None:
+        self._longest = [0.0, 0.0, 0.0], 0.0
+        """The three longest times in ascending order, and when they had these values."""
+        self._moved_at = -math.inf
+
+    def patience_ms(self) -> int:
+        """How long a response is worth waiting for: twice the third longest time."""
+        times_ms, noted_at = self._longest
+        return int(2 * times_ms[0] * _decay_since(noted_at))
+
+    def note(self, response_ms: float) -> None:
+        times_ms, noted_at = self._longest
+        decay = _decay_since(noted_at)
+        if response_ms > times_ms[0] * decay:
+            others_ms = [time_ms * decay for time_ms in times_ms[1:]]
+            self._longest = sorted([min(response_ms, LONGEST_RESPONSE_MS), *others_ms]), now()
+
+    def should_move_after(self, response_ms: float) -> bool:
+        """Whether later calls should start at the next endpoint, to leave a single slow node."""
+        if response_ms <= SLOW_MS or now() - self._moved_at < MOVE_INTERVAL_MS:
+            return False
+        self._moved_at = now()
+        return True
+
+
+@dataclass
+class Affinity:
+    """Shared by the requests of one lock or one instance.
+
+    They use reserved connections, and return to the endpoint that last responded, because a new
+    connection is slowest when the cluster is overloaded.
+    """
+
+    most_patience_ms: float
+    """If that node is frozen, this leaves enough of the TTL for another."""
+    index: int | None = None
+    """None if the last attempt has failed, or took longer than `most_patience_ms`."""
