@@ -112,17 +112,19 @@ startupProbe:
   periodSeconds: 2
   timeoutSeconds: 2
   failureThreshold: 1800
-# An election must not leave the service without pods.
+# An election must not leave the service without pods. A node that rejects connections on this port should get no new ones.
 readinessProbe:
   httpGet:
     path: /readyz
     port: api
   periodSeconds: 3
+  timeoutSeconds: 3
   failureThreshold: 5
+# This port has its own thread and connections, so a node that is busy or full is not restarted.
 livenessProbe:
   httpGet:
     path: /livez
-    port: api
+    port: metrics
   periodSeconds: 10
   timeoutSeconds: 5
   failureThreshold: 12

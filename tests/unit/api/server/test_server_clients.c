@@ -187,6 +187,29 @@ static void a_new_client_takes_the_place_of_an_idle_one(void **state)
     server_stop(server);
 }
 
+/* The Helm chart's liveness probe relies on this. */
+static void a_full_node_answers_livez_on_its_metrics_address(void **state)
+{
+    struct connection_times times = server_patient_times();
+    struct answers answers = {0};
+    struct server *server;
+    int fd;
+
+    (void)state;
+    times.spare_ms = PATIENCE_MS; /* An idle connection then keeps its place, as a stream does. */
+    server = server_start(&(struct server_options){
+        .max_connections = 1, .metrics_address = "127.0.0.1:0", .times = &times});
+    fd = client_connect(server_port(server));
+    client_send(fd, LIVEZ);
+    assert_int_equal(client_answer(fd, &answers), 200);
+
+    assert_int_equal(client_ask(server_port(server), LIVEZ), 503);
+    assert_int_equal(client_ask(server_metrics_port(server), LIVEZ), 200);
+
+    client_close(fd, &answers);
+    server_stop(server);
+}
+
 #define FILES          256u
 #define FILES_FOR_NODE 60u /* Of them, for its log and all that it opens besides. */
 
@@ -233,6 +256,7 @@ static void assert_files_left(bool are_watching)
         assert_int_equal(client_answer(fds[0], &answers[0]), 200);
         /* The other ends, which are here, take descriptors from one or two of them. */
         assert_in_range(shown_limit(&answers[0]), n - 4, n);
+        assert_int_equal(client_ask(server_metrics_port(server), LIVEZ), 200);
     }
     for (unsigned i = 0; i < FILES_FOR_NODE; i++) {
         spare[i] = open("/dev/null", O_RDONLY | O_CLOEXEC);
@@ -412,6 +436,7 @@ int main(void)
         cmocka_unit_test_setup(slow_requests_time_out, server_reset),
         cmocka_unit_test_setup(idle_connections_are_closed_without_a_word, server_reset),
         cmocka_unit_test_setup(a_new_client_takes_the_place_of_an_idle_one, server_reset),
+        cmocka_unit_test_setup(a_full_node_answers_livez_on_its_metrics_address, server_reset),
         cmocka_unit_test_setup(a_client_that_never_reads_is_cut_off, server_reset),
         cmocka_unit_test_setup(large_answers_that_nobody_reads_are_bounded, server_reset),
         cmocka_unit_test_setup(a_client_that_is_done_sending_is_answered, server_reset),
