@@ -24,10 +24,9 @@ struct certificates;
 struct client_socket;
 struct tls;
 
-/* One loop iteration begins one handshake, and does at most this much for the others. */
+/* Limits of one loop iteration, which also begins one handshake. */
 #define CLIENT_SOCKET_STEPS      4u  /* Steps of handshakes that have begun. */
-#define CLIENT_SOCKET_DEPARTURES 64u /* Queued sockets that it ends because the client has left.   \
-                                      */
+#define CLIENT_SOCKET_DEPARTURES 64u /* Queued sockets that end because the client has left. */
 
 #define CLIENT_SOCKET_ROOM_BYTES (32u << 10) /* Read at once from a client that speaks TLS. */
 

@@ -210,8 +210,8 @@ static void take_ahead(struct connection *c)
     }
 }
 
-/* The time in the queue of handshakes does not count as idle time. Otherwise, a full node would
- * evict the connection for which it has just run a handshake before any other. */
+/* The connection's idle time starts again. Otherwise, after a long wait in the queue, a full node
+ * would evict first the connection on which it has just spent a handshake. */
 void connection_on_handshake(struct client_socket *socket)
 {
     struct connection *c = CONTAINER_OF(socket, struct connection, socket);
