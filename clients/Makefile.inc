@@ -14,6 +14,7 @@ client_tests = \
 	clients/python/tests/test_drafts.py \
 	clients/python/tests/test_histories.py \
 	clients/python/tests/test_outages.py \
+	clients/python/tests/test_overload.py \
 	clients/python/tests/test_silence.py \
 	clients/python/tests/test_step_replay.py \
 	clients/python/tests/test_step_rules.py \
@@ -33,6 +34,7 @@ client_tests = \
 	clients/typescript/test/hooks.test.js \
 	clients/typescript/test/lock.test.js \
 	clients/typescript/test/outages.test.js \
+	clients/typescript/test/overload.test.js \
 	clients/typescript/test/proxies.test.js \
 	clients/typescript/test/search.test.js \
 	clients/typescript/test/silence.test.js \

@@ -90,6 +90,7 @@ class Socket:
         self._request = request
         self._received = b""
         self._pieces = respond(request)
+        self._next = None
 
     def extra(self, attribute):
         return None
@@ -109,10 +110,19 @@ class Socket:
             self._fake.on_request(self._request)
 
     async def receive(self, max_bytes):
-        return await anext(self._pieces)
+        """As with a real socket, a read that is cancelled loses nothing."""
+        self._next = self._next or asyncio.ensure_future(anext(self._pieces))
+        piece = await asyncio.shield(self._next)
+        self._next = None
+        return piece
+
+    def close(self):
+        self._request.is_closed = True
+        if self._next:
+            self._next.cancel()
 
     async def aclose(self):
-        self._request.is_closed = True
+        self.close()
 
 
 class BlockingSocket:
@@ -133,7 +143,7 @@ class BlockingSocket:
         return self._fake.block(asyncio.wait_for(self._inner.receive(max_bytes), self._timeout))
 
     def close(self):
-        self._inner._request.is_closed = True
+        self._inner.close()
 
 
 class Fake:
