@@ -334,6 +334,7 @@ interop_scripts = \
 	tests/interop/test_bench_compare \
 	tests/interop/test_bench_empty_loads.py \
 	tests/interop/test_bench_large \
+	tests/interop/test_bench_overload \
 	tests/interop/test_bench_regions \
 	tests/interop/test_bugsink \
 	tests/interop/test_generated_clients \
@@ -436,6 +437,7 @@ release_tests += \
 	tests/interop/test_bench_answers \
 	tests/interop/test_bench_compare \
 	tests/interop/test_bench_large \
+	tests/interop/test_bench_overload \
 	tests/interop/test_bench_regions \
 	tests/interop/test_key_rotation.mjs
 

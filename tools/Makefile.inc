@@ -49,6 +49,7 @@ EXTRA_DIST += \
 	tools/compare/modes \
 	tools/compare/regions \
 	tools/compare/report \
+	tools/compare/throttle.py \
 	tools/compare/turns
 
 libtools_a_SOURCES = \
