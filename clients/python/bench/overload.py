@@ -22,7 +22,7 @@ model_calls: list[str] = []
 
 class TimeoutCounter(logging.Handler):
     def emit(self, record: logging.LogRecord) -> None:
-        if re.search("no (complete )?response within|nothing has arrived", record.getMessage()):
+        if re.search("no response in time|nothing has arrived", record.getMessage()):
             counts["timeouts"] += 1
 
 
