@@ -215,12 +215,17 @@ static void end_block(struct image_writer *writer, struct buffer *out)
     buffer_clear(&writer->block);
 }
 
+bool image_writer_may_add(const struct image_writer *writer, struct slice key)
+{
+    return key.size > 0 && key.size <= LIMIT_STATE_KEY_BYTES &&
+           slice_compare(key, slice_of(writer->last_key, writer->last_key_size)) > 0;
+}
+
 void image_writer_add(struct image_writer *writer, struct slice key, struct slice payload,
                       struct buffer *out)
 {
-    CHECK(key.size > 0 && key.size <= LIMIT_STATE_KEY_BYTES);
+    CHECK(image_writer_may_add(writer, key));
     CHECK(payload.size <= LIMIT_RECORD_BYTES);
-    CHECK(slice_compare(key, slice_of(writer->last_key, writer->last_key_size)) > 0);
     wire_put_u16(&writer->block, (uint16_t)key.size);
     wire_put_u32(&writer->block, (uint32_t)payload.size);
     buffer_append_slice(&writer->block, key);

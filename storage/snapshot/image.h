@@ -65,6 +65,8 @@ struct image_writer;
 
 /* Appends the header to @out. */
 struct image_writer *image_writer_open(const struct image_facts *facts, struct buffer *out);
+/* Whether @key has a valid size, and sorts after the key of the last record. */
+bool image_writer_may_add(const struct image_writer *writer, struct slice key);
 /* Records come in the order of their keys, each once, with at most LIMIT_RECORD_BYTES of @payload.
  * Appends a block to @out when one is full. */
 void image_writer_add(struct image_writer *writer, struct slice key, struct slice payload,

@@ -79,6 +79,13 @@ static enum status add_record(struct walk *walk, struct image_writer *writer, st
     return flush(walk, WRITE_BYTES);
 }
 
+/* Checksums cover each record, but not the pages that put the records in order. */
+static enum status report_disorder(const struct walk *walk, struct txn *txn)
+{
+    txn_note_damage(txn, "its records are out of order");
+    return error_set(walk->error, STATUS_CORRUPT, "the records of the state are out of order");
+}
+
 static enum status walk_records(struct walk *walk, struct txn *txn, struct image_writer *writer)
 {
     static const uint8_t first[] = {1}; /* No key begins with a zero byte. */
@@ -93,7 +100,8 @@ static enum status walk_records(struct walk *walk, struct txn *txn, struct image
     }
     step = cursor_seek(cursor, slice_of(first, sizeof first), &key, &payload);
     while (step == STATUS_OK && status == STATUS_OK) {
-        status = add_record(walk, writer, key, payload);
+        status = image_writer_may_add(writer, key) ? add_record(walk, writer, key, payload)
+                                                   : report_disorder(walk, txn);
         if (status == STATUS_OK) {
             step = cursor_next(cursor, &key, &payload);
         }
