@@ -204,6 +204,7 @@ libstorage_a_SOURCES = \
 	storage/snapshot/image_import.c storage/snapshot/image_import.h \
 	storage/snapshot/image_spool.c storage/snapshot/image_spool.h \
 	storage/snapshot/image_spool_export.c \
+	storage/snapshot/image_spool_files.c \
 	storage/snapshot/image_spool_make.c \
 	storage/snapshot/image_spool_private.h \
 	storage/state/change.c storage/state/change.h \

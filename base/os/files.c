@@ -103,6 +103,13 @@ enum status files_space(const char *path, struct files_space *space, struct erro
     return STATUS_OK;
 }
 
+uint64_t files_free_soon(const struct files_temporary *temporary, uint64_t free_bytes)
+{
+    return temporary->count == NULL || free_bytes == UINT64_MAX
+               ? free_bytes
+               : free_bytes + temporary->count(temporary->data, free_bytes);
+}
+
 char *files_join(const char *a, const char *b)
 {
     size_t size = strlen(a) + strlen(b) + 1;

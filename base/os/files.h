@@ -38,6 +38,16 @@ struct files_space {
 };
 MUST_USE enum status files_space(const char *path, struct files_space *space, struct error *error);
 
+/* Temporary files, such as a snapshot that is being downloaded. Their space returns by itself, so
+ * nothing should be deleted to replace it. A zeroed struct means that there are none. */
+struct files_temporary {
+    uint64_t (*count)(void *data, uint64_t free_bytes); /* How much of them counts as free. */
+    void *data;
+};
+/* @free_bytes plus the part of @temporary that counts as free. Measure @free_bytes first, so that a
+ * file that grows meanwhile is counted. */
+uint64_t files_free_soon(const struct files_temporary *temporary, uint64_t free_bytes);
+
 /* "@a@b", for free(). */
 char *files_join(const char *a, const char *b);
 

@@ -156,8 +156,10 @@ void agreement_tick(struct agreement *agreement, uint64_t now_ms, uint64_t free_
  * it has. */
 void agreement_set_table(struct agreement *agreement, const struct membership_table *table,
                          uint64_t now_ms);
-/* While the state file has room for new data, this node is not short of disk below the floor. */
-void agreement_set_room_in_file(struct agreement *agreement, bool has_room);
+/* This node is not short of disk while the state file has room for new data, or while
+ * @free_soon_bytes, which includes the space of temporary files, is above the floor. */
+void agreement_set_room(struct agreement *agreement, bool has_room_in_file,
+                        uint64_t free_soon_bytes);
 /* How far this node is with receiving state, for the others to see. */
 void agreement_set_receiving(struct agreement *agreement, const struct state_progress *receiving);
 /* The node that was to be dialled said who it is; @has_authority: and has the keys of the cluster,

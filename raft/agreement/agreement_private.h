@@ -103,6 +103,7 @@ struct agreement {
     uint64_t unled_ms;  /* For so long this node has needed the state, and heard no leader. */
     struct state_progress receiving;
     struct member_duties duties;
+    uint64_t free_soon_bytes;
     bool has_room_in_file;
     bool is_short_of_disk;
     bool storage_full;

@@ -22,12 +22,44 @@ static uint64_t reserve_bytes(const struct node_storage *storage)
     return 2 * storage->options.settings->free_disk_floor_bytes;
 }
 
+static uint64_t at_most(uint64_t bytes, uint64_t most)
+{
+    return bytes < most ? bytes : most;
+}
+
+static uint64_t temporary_bytes(const struct node_storage *storage)
+{
+    return image_spools_disk_bytes(storage->spools) + image_spools_disk_bytes(storage->exports);
+}
+
+/* Snapshots and exports never cause backups or journal entries to be removed, except shortly before
+ * writes would be rejected. One of each can together take a little more than the reserve's upper
+ * half, so the limit is below the floor. */
+static uint64_t count_for_reserve(void *data, uint64_t free_bytes)
+{
+    const struct node_storage *storage = data;
+    const uint64_t floor = storage->options.settings->free_disk_floor_bytes;
+    const uint64_t bytes = temporary_bytes(storage);
+
+    return free_bytes + at_most(bytes, floor / 4) < floor ? 0 : bytes;
+}
+
+/* Half of the floor always remains for the log and the state. */
+uint64_t node_storage_count_for_floor(void *data, uint64_t free_bytes)
+{
+    const struct node_storage *storage = data;
+    const uint64_t floor = storage->options.settings->free_disk_floor_bytes;
+
+    return free_bytes >= reserve_bytes(storage) ? 0 : at_most(temporary_bytes(storage), floor / 2);
+}
+
 static enum status open_journal(struct node_storage *storage, struct error *error)
 {
     const struct journal_options options = {
         .directory = identity_journal_directory(storage->options.directory),
         .kept_bytes = has_archive(storage) ? LIMIT_JOURNAL_KEPT_BYTES : 0,
         .reserve_bytes = reserve_bytes(storage),
+        .temporary = {count_for_reserve, storage},
         .low_disk_bytes = storage->options.settings->free_disk_floor_bytes / 8,
         .is_on_demand = !has_archive(storage),
         .first_hold_ms = LIMIT_HOLD_MS,
@@ -100,6 +132,10 @@ enum status node_storage_open(struct node_storage *storage,
     if (status != STATUS_OK) {
         return status;
     }
+    status = open_spools(storage, error);
+    if (status != STATUS_OK) {
+        return status;
+    }
     status = open_journal(storage, error);
     if (status != STATUS_OK) {
         return status;
@@ -111,8 +147,7 @@ enum status node_storage_open(struct node_storage *storage,
     applier_options.budget = options->settings->budget;
     applier_options.feature_level = options->settings->feature_level;
     applier_options.scrub_interval_s = options->settings->scrub_interval_s;
-    status = applier_open(&applier_options, &storage->applier, error);
-    return status == STATUS_OK ? open_spools(storage, error) : status;
+    return applier_open(&applier_options, &storage->applier, error);
 }
 
 static enum status open_archive(struct node_storage *storage, struct error *error)
@@ -136,6 +171,7 @@ static enum status open_archive(struct node_storage *storage, struct error *erro
                 .restore_target_ms = storage->options.settings->archive_restore_target_ms,
                 .bytes_per_second = storage->options.settings->transfer_rate,
                 .reserve_bytes = reserve_bytes(storage),
+                .temporary = {count_for_reserve, storage},
                 .data = storage->options.data,
                 .identify = storage->options.identify,
                 .is_chosen = storage->options.is_archiving,
@@ -188,12 +224,12 @@ void node_storage_stop(struct node_storage *storage)
 void node_storage_close(struct node_storage *storage)
 {
     node_storage_stop(storage);
-    image_spools_close(storage->exports);
-    image_spools_close(storage->spools);
     totals_close(storage->totals);
     mirror_close(storage->mirror);
     archive_close(storage->archive);
     journal_close(storage->journal);
+    image_spools_close(storage->exports); /* The archive and the journal ask for their size. */
+    image_spools_close(storage->spools);
     rates_free(storage->rates);
     store_close(storage->store);
 }

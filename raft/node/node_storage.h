@@ -65,6 +65,10 @@ MUST_USE enum status node_storage_open(struct node_storage *storage,
 /* Start what reads the state in the background: the archive, the mirror and the totals. */
 MUST_USE enum status node_storage_start(struct node_storage *storage, struct error *error);
 
+/* A files_temporary.count for the alarm that rejects writes. @data is the storage. Any thread that
+ * may wait for a disk. */
+uint64_t node_storage_count_for_floor(void *data, uint64_t free_bytes);
+
 /* Execute and answer what is committed, and end the apply thread. May be called again. */
 void node_storage_stop(struct node_storage *storage);
 

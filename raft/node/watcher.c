@@ -27,6 +27,7 @@ struct watcher {
     bool stopping;
     bool stopped;
     atomic_uint_least64_t free_disk_bytes;
+    atomic_uint_least64_t free_soon_bytes;
     struct disk_room room;
     atomic_bool has_room_in_file;
     struct log_reminder disk_failure;
@@ -52,6 +53,8 @@ static enum status measure_disk(struct watcher *watcher, struct error *error)
     if (status != STATUS_OK) {
         return status;
     }
+    atomic_store(&watcher->free_soon_bytes,
+                 files_free_soon(&watcher->options.temporary, space.free_bytes));
     atomic_store(&watcher->free_disk_bytes, space.free_bytes);
     status = store_statistics(watcher->options.store, &store, error);
     if (status != STATUS_OK) {
@@ -308,6 +311,7 @@ enum status watcher_open(const struct watcher_options *options, struct watcher *
     opened->options = *options;
     copy_self(opened);
     atomic_store(&opened->free_disk_bytes, UINT64_MAX);
+    atomic_store(&opened->free_soon_bytes, UINT64_MAX);
     opened->room.floor_bytes = options->free_disk_floor_bytes;
     read_free_disk(opened);
     opened->presence = presence_open(options->files);
@@ -326,6 +330,11 @@ enum status watcher_open(const struct watcher_options *options, struct watcher *
 uint64_t watcher_free_disk_bytes(const struct watcher *watcher)
 {
     return atomic_load(&watcher->free_disk_bytes);
+}
+
+uint64_t watcher_free_soon_bytes(const struct watcher *watcher)
+{
+    return atomic_load(&watcher->free_soon_bytes);
 }
 
 bool watcher_has_room_in_file(const struct watcher *watcher)

@@ -7,6 +7,7 @@
 
 #include <stdatomic.h>
 
+#include "base/os/files.h"
 #include "raft/net/known_places.h"
 #include "raft/members/members.h"
 
@@ -20,6 +21,7 @@ struct watcher_options {
     struct mailbox *home;   /* Of the consensus thread. */
     const char *directory;  /* Whose file system is watched. */
     uint64_t free_disk_floor_bytes;
+    struct files_temporary temporary;
     struct member_row self; /* What the table should say; copied. */
     /* Files that must stay where they are (raft/node/presence.h); ends with NULL. */
     const char *const *files;
@@ -42,6 +44,7 @@ MUST_USE enum status watcher_open(const struct watcher_options *options, struct 
 
 /* Any thread: as of the last look. */
 uint64_t watcher_free_disk_bytes(const struct watcher *watcher);
+uint64_t watcher_free_soon_bytes(const struct watcher *watcher); /* See files_free_soon(). */
 bool watcher_has_room_in_file(const struct watcher *watcher); /* See disk_room.h. */
 
 /* End the thread. What it submitted must come back before watcher_close(). Accepts NULL. */

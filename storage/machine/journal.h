@@ -12,6 +12,7 @@
 #ifndef HOLDFAST_STORAGE_JOURNAL_H
 #define HOLDFAST_STORAGE_JOURNAL_H
 
+#include "base/os/files.h"
 #include "storage/machine/step.h"
 
 struct journal;
@@ -25,6 +26,7 @@ struct journal_options {
     uint64_t kept_bytes;
     /* Free space of the file system: the oldest goes if less is free. */
     uint64_t reserve_bytes;
+    struct files_temporary temporary; /* Counts as free for reserve_bytes. */
     /* Up to this size, the journal may use the reserve, as long as twice as much is free. */
     uint64_t low_disk_bytes;
     /* No archive reads the journal: steps are written only during a hold, and removed after it. */

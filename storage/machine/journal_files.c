@@ -373,7 +373,9 @@ static bool is_short_of_disk(const struct journal_files *files)
     return files_space(files->directory, &space, NULL) == STATUS_OK &&
            space.free_bytes < files->options.reserve_bytes &&
            (files->bytes >= files->options.low_disk_bytes ||
-            space.free_bytes / 2 < files->options.low_disk_bytes);
+            space.free_bytes / 2 < files->options.low_disk_bytes) &&
+           files_free_soon(&files->options.temporary, space.free_bytes) <
+               files->options.reserve_bytes;
 }
 
 static bool is_old(const struct journal_files *files, const struct file *file)

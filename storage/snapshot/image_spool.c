@@ -14,12 +14,8 @@
  * is given back, the thread removes its file. */
 #include "storage/snapshot/image_spool_private.h"
 
-#include <dirent.h>
-#include <errno.h>
 #include <pthread.h>
 #include <stdlib.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/core/check.h"
 #include "base/os/clock.h"
@@ -322,33 +318,6 @@ static void *run(void *data)
 
 /* --- Life --- */
 
-static enum status prepare_directory(const char *path, const char *prefix, struct error *error)
-{
-    const struct dirent *entry;
-    DIR *directory;
-    int rv = 0;
-
-    if (mkdir(path, 0700) != 0 && errno != EEXIST) {
-        return error_set(error, status_from_errno(errno), "could not create directory \"%s\": %s",
-                         path, strerror(errno));
-    }
-    directory = opendir(path);
-    while (directory != NULL && rv == 0 && (entry = readdir(directory)) != NULL) {
-        if (strncmp(entry->d_name, prefix, strlen(prefix)) == 0) {
-            rv = unlinkat(dirfd(directory), entry->d_name, 0);
-        }
-    }
-    if (directory == NULL || rv != 0) {
-        rv = errno;
-        (void)error_set(error, status_from_errno(rv), "could not empty \"%s\": %s", path,
-                        strerror(rv)); /* Returned below. */
-    }
-    if (directory != NULL) {
-        (void)closedir(directory); /* Only read. */
-    }
-    return rv == 0 ? STATUS_OK : status_from_errno(rv);
-}
-
 static void init_locks(struct image_spools *spools)
 {
     clock_condition_init(&spools->wake);
@@ -364,7 +333,7 @@ enum status image_spools_open(const struct image_spools_options *options,
                               struct image_spools **spools, struct error *error)
 {
     const char *prefix = options->has_exports ? "export-" : "image-";
-    enum status status = prepare_directory(options->directory, prefix, error);
+    enum status status = image_spools_prepare_directory(options->directory, prefix, error);
     struct image_spools *opened;
 
     if (status != STATUS_OK) {

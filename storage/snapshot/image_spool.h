@@ -93,6 +93,10 @@ struct image_spool *image_spools_find_index(struct image_spools *spools, uint64_
 /* A counter that increases while the state is being read for a file. */
 uint64_t image_spools_progress(const struct image_spools *spools);
 
+/* The disk space of their files, including one that is being written, and those that were removed
+ * so recently that the file system may not have freed it yet. Reads the directory. */
+uint64_t image_spools_disk_bytes(struct image_spools *spools);
+
 /* What messages call the files: "snapshot" or "export". */
 const char *image_spools_noun(const struct image_spools *spools);
 

@@ -19,36 +19,11 @@
  * free space has grown or the state has shrunk by an eighth. */
 #define SHORTAGE_PAUSE 20u
 
-void image_spool_release_file(struct image_spool *spool)
-{
-    (void)unlink(spool->path); /* What stays is removed at the next start. */
-    image_file_close(spool->file);
-    free(spool->path);
-    free(spool);
-}
-
-static uint64_t free_bytes(const struct image_spools *spools)
-{
-    struct files_space space;
-
-    if (files_space(spools->directory, &space, NULL) != STATUS_OK) {
-        return UINT64_MAX; /* What is wrong with it shows where it is used. */
-    }
-    return space.free_bytes;
-}
-
-uint64_t image_spools_spare_bytes(const struct image_spools *spools)
-{
-    uint64_t bytes = free_bytes(spools);
-
-    return bytes > spools->options.reserve_bytes ? bytes - spools->options.reserve_bytes : 0;
-}
-
 static struct image_making begin_making(struct image_spools *spools)
 {
     uint64_t most = spools->options.reserve_bytes;
     uint64_t least = most / 8;
-    uint64_t reserve = free_bytes(spools) / 3 * 2;
+    uint64_t reserve = image_spools_free_bytes(spools) / 3 * 2;
 
     return (struct image_making){
         .spools = spools,
@@ -94,7 +69,7 @@ static enum status check_making(const struct image_making *making, struct error 
     if (atomic_load(&spools->is_closing)) {
         return error_set(error, STATUS_CANCELED, "the node is shutting down");
     }
-    if (free_bytes(spools) <= making->reserve_bytes) {
+    if (image_spools_free_bytes(spools) <= making->reserve_bytes) {
         return error_set(error, STATUS_DISK_FULL,
                          "not enough free space for %s in \"%s\": %llu MiB must stay free",
                          spools->options.has_exports ? "an export" : "a snapshot",
@@ -229,7 +204,7 @@ static enum status make_snapshot(struct image_spools *spools, struct image_spool
     uint64_t began_ms = clock_ms();
     struct store_statistics store;
     enum status status = store_statistics(spools->options.store, &store, error);
-    struct image_shortage now = {.free_bytes = free_bytes(spools)};
+    struct image_shortage now = {.free_bytes = image_spools_free_bytes(spools)};
 
     if (status != STATUS_OK) {
         return status;

@@ -4,6 +4,7 @@
 
 #include <pthread.h>
 
+#include "base/core/limits.h"
 #include "base/core/pace.h"
 #include "storage/snapshot/image_file.h"
 #include "storage/snapshot/image_spool.h"
@@ -34,6 +35,12 @@ struct image_shortage {
     struct error error;
 };
 
+/* A file that was removed, and counts in image_spools_disk_bytes() until @until_ms. */
+struct image_removal {
+    uint64_t bytes;
+    uint64_t until_ms;
+};
+
 struct image_spools {
     struct image_spools_options options;
     char *directory;
@@ -49,6 +56,8 @@ struct image_spools {
     struct queue dead; /* Their files are to be removed, by the thread: that may take a while. */
     unsigned n_spools; /* All whose files are there. */
     uint64_t next_number;
+    struct image_removal removals[LIMIT_SPOOL_FILES];
+    unsigned n_removals; /* The array is a ring. */
     uint64_t refused_until_ms; /* image_spools_refuse() */
     struct error refusal;
     atomic_bool is_closing;
@@ -64,10 +73,18 @@ void image_spools_unlock(struct image_spools *spools);
 /* Wait until woken, or until @ms by clock_ms() (UINT64_MAX: without end). With the lock held. */
 void image_spools_wait_until(struct image_spools *spools, uint64_t ms);
 
-/* image_spool_make.c. On the thread of the images, without the lock. */
+/* image_spool_files.c. Without the lock. */
 
-/* Free bytes above the reserve; UINT64_MAX if the system does not tell. */
-uint64_t image_spools_spare_bytes(const struct image_spools *spools);
+/* Create @path, and remove the files with @prefix that an earlier process left in it. */
+MUST_USE enum status image_spools_prepare_directory(const char *path, const char *prefix,
+                                                    struct error *error);
+/* UINT64_MAX if it is unknown. The lock may be held for these two. */
+uint64_t image_spools_free_bytes(const struct image_spools *spools);
+uint64_t image_spools_spare_bytes(const struct image_spools *spools); /* Above the reserve. */
+/* Remove its file, and free it. */
+void image_spool_release_file(struct image_spool *spool);
+
+/* image_spool_make.c. On the thread of the images, without the lock. */
 
 /* What @request wants, which may be gone before it is made; with no file yet. With the lock held.
  */
@@ -76,8 +93,6 @@ struct image_spool *image_spool_new(struct image_spools *spools,
 /* Export or fetch it. Releases @spool if it fails. */
 MUST_USE enum status image_spool_make(struct image_spools *spools, struct image_spool *spool,
                                       struct error *error);
-/* Remove its file, and forget it. */
-void image_spool_release_file(struct image_spool *spool);
 
 struct image_making {
     struct image_spools *spools;

@@ -51,6 +51,7 @@ struct archiver_options {
     /* Free space of the file system that holds the directory for work, and what is local: less is
      * left to others. Before it comes to that, what is local is cut down to the newest chain. */
     uint64_t reserve_bytes;
+    struct files_temporary temporary; /* Jobs wait for their space, and no backup goes for it. */
     void *data;
     /* The archiver's thread: the cluster and this node in it; false: it is in none yet. */
     bool (*identify)(void *data, char cluster_id[NAMES_CLUSTER_BYTES + 1], uint64_t *node_id);

@@ -77,6 +77,7 @@ void archiver_end_jobs(struct archiver *archiver)
     archiver->prunes_on = false; /* The catalog's orphans may have become a backup. */
     jobs->running = NULL;
     jobs->kind = JOB_NONE;
+    jobs->waiting_since_ms = 0;
     jobs->in_use_index = 0;
     set_job_activity(archiver, ARCHIVER_IDLE);
 }
@@ -340,6 +341,7 @@ static enum status launch(struct archiver *archiver, struct error *error)
         .copy_directory = jobs->copy_directory,
         .bytes_per_second = archiver->options.bytes_per_second,
         .reserve_bytes = archiver->options.reserve_bytes,
+        .temporary = archiver->options.temporary,
         .patience_ms = archiver->is_large ? LARGE_PATIENCE_MS : 0,
         .data = archiver,
         .on_done = archiver_wake,

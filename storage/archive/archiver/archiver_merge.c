@@ -92,7 +92,7 @@ static enum status begin(struct archiver *archiver, struct error *error)
     if (i == archiver->catalog.n_deltas) {
         return STATUS_END;
     }
-    if (archiver_spare_bytes(archiver) < 2 * REPOSITORY_OBJECT_BYTES) {
+    if (archiver_spare_bytes_now(archiver) < 2 * REPOSITORY_OBJECT_BYTES) {
         archiver->merge_due_ms = clock_ms() + LATER_MS;
         log_info("archive",
                  "merging incremental backups postponed repository=%s: not enough free disk space",

@@ -33,6 +33,7 @@ struct archiver_jobs {
     uint64_t hash[2];      /* That the copy must have. */
     uint64_t contents_ms;  /* The wall clock when the live state was what the backup holds. */
     uint64_t begun_ms;
+    uint64_t waiting_since_ms; /* For the space of temporary files; 0: it does not wait. */
     uint64_t asked;     /* The last request of archiver_ask() before it began, ... */
     uint64_t completed; /* ... and the last one whose full backup exists. */
     unsigned n_failures; /* Of full backups, in a row. */
@@ -265,7 +266,9 @@ MUST_USE enum status archiver_prune_removed(struct archiver *archiver, struct er
 
 /* archiver_space.c */
 
-/* Free bytes above the reserve. */
+/* Free bytes above the reserve: now, ... */
+uint64_t archiver_spare_bytes_now(const struct archiver *archiver);
+/* ... and once the temporary files are gone. Only this number may cause backups to be removed. */
 uint64_t archiver_spare_bytes(const struct archiver *archiver);
 /* The repository is on the file system of the work directory, ... */
 bool archiver_shares_disk(const struct archiver *archiver);
@@ -274,8 +277,8 @@ bool archiver_gives_space_back(const struct archiver *archiver);
 /* STATUS_DISK_FULL. */
 MUST_USE enum status archiver_want_room_for_delta(const struct archiver *archiver, uint64_t bytes,
                                                   struct error *error);
-/* Removes old backups if that gives the job enough room. STATUS_END: the next turn has to continue.
- * STATUS_DISK_FULL. */
+/* Removes old backups if that gives the job enough room. STATUS_END: the next turn has to continue,
+ * or the job waits for temporary files to be removed. STATUS_DISK_FULL. */
 MUST_USE enum status archiver_make_room(struct archiver *archiver, enum job_kind kind,
                                         struct error *error);
 /* Update is_large, sizes and the status's estimates. */

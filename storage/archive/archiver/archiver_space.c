@@ -8,6 +8,7 @@
 #include "base/core/memory.h"
 #include "base/os/clock.h"
 #include "base/os/files.h"
+#include "base/os/log.h"
 #include "storage/archive/archiver/archiver_private.h"
 
 /* A job holds one segment in a file, and stops one segment before the reserve. */
@@ -29,9 +30,17 @@ static uint64_t free_bytes(const char *path)
                                                                         : UINT64_MAX;
 }
 
-uint64_t archiver_spare_bytes(const struct archiver *archiver)
+uint64_t archiver_spare_bytes_now(const struct archiver *archiver)
 {
     return minus(free_bytes(archiver->work_directory), archiver->options.reserve_bytes);
+}
+
+uint64_t archiver_spare_bytes(const struct archiver *archiver)
+{
+    const struct archiver_options *options = &archiver->options;
+
+    return minus(files_free_soon(&options->temporary, free_bytes(archiver->work_directory)),
+                 options->reserve_bytes);
 }
 
 static enum status want_room(const struct archiver *archiver, uint64_t bytes,
@@ -64,11 +73,14 @@ bool archiver_shares_disk(const struct archiver *archiver)
            work.st_dev == repository.st_dev;
 }
 
-/* A repository on this disk keeps the backup, and must not use up the reserve. */
+/* A repository on this disk keeps the backup, so it may use the reserve only while temporary files
+ * take that much space. */
 enum status archiver_want_room_for_delta(const struct archiver *archiver, uint64_t bytes,
                                          struct error *error)
 {
-    const uint64_t parts = archiver_shares_disk(archiver) ? 1 : DELTA_RESERVE_PARTS;
+    const bool keeps_reserve =
+        archiver_shares_disk(archiver) && archiver_spare_bytes(archiver) < 2 * bytes;
+    const uint64_t parts = keeps_reserve ? 1 : DELTA_RESERVE_PARTS;
 
     return want_room(archiver, 2 * bytes, archiver->options.reserve_bytes / parts, error);
 }
@@ -108,19 +120,41 @@ static uint64_t removable_bytes(const struct archiver *archiver)
     return bytes;
 }
 
+/* Whether the job lacks space only because of temporary files, and has not waited too long. */
+static bool waits_for_temporary(struct archiver *archiver, uint64_t bytes)
+{
+    struct archiver_jobs *jobs = &archiver->jobs;
+
+    if (archiver_spare_bytes(archiver) < bytes) {
+        return false;
+    }
+    if (jobs->waiting_since_ms == 0) {
+        jobs->waiting_since_ms = clock_ms();
+        log_info("archive",
+                 "the next backup job waits for the disk space of a snapshot or an export "
+                 "repository=%s",
+                 archiver->status.url);
+    }
+    return clock_ms() - jobs->waiting_since_ms < JOB_SPACE_WAIT_MS;
+}
+
 enum status archiver_make_room(struct archiver *archiver, enum job_kind kind, struct error *error)
 {
     const uint64_t bytes = needed_bytes(archiver, kind);
     const uint64_t missing = minus(bytes, archiver_spare_bytes(archiver));
+    enum status status;
 
     if (missing > 0 && missing <= removable_bytes(archiver)) {
-        enum status status = archiver_prune_bytes(archiver, missing, error);
-
+        status = archiver_prune_bytes(archiver, missing, error);
         if (status != STATUS_OK) {
             return status;
         }
     }
-    return want_room(archiver, bytes, archiver->options.reserve_bytes, error);
+    status = want_room(archiver, bytes, archiver->options.reserve_bytes, error);
+    if (status == STATUS_OK) {
+        archiver->jobs.waiting_since_ms = 0;
+    }
+    return status != STATUS_OK && waits_for_temporary(archiver, bytes) ? STATUS_END : status;
 }
 
 /* --- The forecast --- */

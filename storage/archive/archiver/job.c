@@ -44,19 +44,31 @@ static bool is_canceled(void *data)
     return atomic_load(&job->is_canceled);
 }
 
-/* The archiver only estimated the space that the job needs, and clients keep writing. */
-static enum status check_space(const struct job *job, struct error *error)
+/* The archiver only estimated the space that the job needs, and clients keep writing. A job pauses
+ * while temporary files take that space, unless it holds a read transaction of the live state. */
+static enum status check_space(struct job *job, struct error *error)
 {
-    struct files_space space;
-    enum status status = files_space(job->options.full.work_directory, &space, error);
+    const struct job_options *options = &job->options;
+    const uint64_t least_bytes = options->reserve_bytes + REPOSITORY_OBJECT_BYTES;
 
-    if (status == STATUS_OK &&
-        space.free_bytes < job->options.reserve_bytes + REPOSITORY_OBJECT_BYTES) {
-        return error_set(error, STATUS_DISK_FULL,
-                         "not enough free disk space to continue: %" PRIu64 " MiB must stay free",
-                         job->options.reserve_bytes >> 20);
+    for (uint64_t waited_ms = 0;; waited_ms += LONGEST_SLEEP_MS) {
+        struct files_space space;
+        enum status status = files_space(options->full.work_directory, &space, error);
+
+        if (status != STATUS_OK || space.free_bytes >= least_bytes) {
+            return status;
+        }
+        if (options->kind == JOB_EXPORT_LIVE || waited_ms >= JOB_SPACE_WAIT_MS ||
+            is_canceled(job) ||
+            files_free_soon(&options->temporary, space.free_bytes) < least_bytes) {
+            return error_set(error, STATUS_DISK_FULL,
+                             "not enough free disk space to continue: %" PRIu64
+                             " MiB must stay free",
+                             options->reserve_bytes >> 20);
+        }
+        clock_sleep_ms(LONGEST_SLEEP_MS);
+        job->begun_ms += LONGEST_SLEEP_MS; /* The forecast needs the time of the work alone. */
     }
-    return status;
 }
 
 static enum status on_work(void *data, uint64_t bytes, struct error *error)

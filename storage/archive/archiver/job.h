@@ -5,7 +5,12 @@
 #ifndef HOLDFAST_STORAGE_ARCHIVE_JOB_H
 #define HOLDFAST_STORAGE_ARCHIVE_JOB_H
 
+#include "base/os/files.h"
 #include "storage/archive/backup/full.h"
+
+/* A job waits this long for the space of temporary files. Then it fails, so that an endless series
+ * of downloads cannot stop the backups without a warning. */
+#define JOB_SPACE_WAIT_MS (3600ull * 1000)
 
 struct job;
 
@@ -29,7 +34,8 @@ struct job_options {
     uint64_t hash[2];    /* ... and the live state's hash there. */
     uint64_t bytes_per_second;
     uint64_t reserve_bytes; /* The job fails before the work directory has less free space. */
-    uint64_t patience_ms;   /* As in repository.h. */
+    struct files_temporary temporary;
+    uint64_t patience_ms; /* As in repository.h. */
     void *data;
     void (*on_done)(void *data); /* On the job's thread. */
 };
