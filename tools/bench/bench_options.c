@@ -69,6 +69,7 @@ enum flag {
     FLAG_RANDOM_KEYS,
     FLAG_RANDOM_IDS,
     FLAG_NO_EVENT_IDS,
+    FLAG_PRINT_TURNS,
     FLAG_PRINT_TEXT,
     FLAG_FILL,
     FLAG_FAILOVER,
@@ -97,6 +98,7 @@ static const struct option flags[] = {
     {"random-keys", no_argument, NULL, FLAG_RANDOM_KEYS},
     {"random-ids", no_argument, NULL, FLAG_RANDOM_IDS},
     {"no-event-ids", no_argument, NULL, FLAG_NO_EVENT_IDS},
+    {"print-turns", no_argument, NULL, FLAG_PRINT_TURNS},
     {"print-text", no_argument, NULL, FLAG_PRINT_TEXT},
     {"fill", no_argument, NULL, FLAG_FILL},
     {"failover", no_argument, NULL, FLAG_FAILOVER},
@@ -219,6 +221,9 @@ static enum status apply(struct bench_options *options, int flag, enum bench_act
         return STATUS_OK;
     case FLAG_RANDOM_IDS:
         options->has_random_ids = true;
+        return STATUS_OK;
+    case FLAG_PRINT_TURNS:
+        options->prints_turns = true;
         return STATUS_OK;
     case FLAG_NO_EVENT_IDS:
         options->omits_event_ids = true;
@@ -391,6 +396,8 @@ const char *bench_options_help(void)
            "  --random-keys         turns: use UUIDv4 instead of UUIDv7 idempotency keys\n"
            "  --random-ids          turns: the same for session ids; also use it with --fill\n"
            "  --no-event-ids        turns: append answers without an event id\n"
+           "  --print-turns         turns: print a line for each turn, with the Unix time of\n"
+           "                        its end and its latency, both in milliseconds\n"
            "  --print-text          print the source text of the chat messages and exit\n"
            "\n"
            "  --failover            instead of a workload, write with one client while you\n"

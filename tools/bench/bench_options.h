@@ -37,6 +37,7 @@ struct bench_options {
     bool has_random_keys;
     bool has_random_ids;
     bool omits_event_ids;
+    bool prints_turns;
 
     bool fill;
     bool as_json;

@@ -351,6 +351,11 @@ static void count_turn(const struct client *client, uint64_t now_ns)
     if (client->began_ns >= run->measure_ns) {
         histogram_record(&run->result->latency_ns, now_ns - client->began_ns);
     }
+    if (run->options->prints_turns) {
+        (void)printf("%" PRIu64 " %.3f\n", clock_wall_ms(),
+                     (double)(now_ns - client->began_ns) / (double)NS_PER_MS);
+        (void)fflush(stdout); /* Like the report, it has no reader to tell of a failure. */
+    }
 }
 
 static enum status take_answer(struct client *client, struct slice answer, uint64_t now_ns)

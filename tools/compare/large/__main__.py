@@ -6,6 +6,7 @@ import sys
 from contextlib import ExitStack, closing
 from pathlib import Path
 
+from . import pull
 from .cgroups import Group, Unavailable
 from .holdfast import Holdfast
 from .model import COLD_CLIENTS, Job, Machine, Model
@@ -15,6 +16,7 @@ from .table import Table, say
 from .volume import Volume, make_mounts_private
 
 SPARE_VOLUME_BYTES = 16 << 30  # For logs, and for what the turns add.
+SEPARATE_PARTS = "variants", "aging", "pull", "prepared"  # Each has its own state and table.
 
 COMPARISON_NOTES = """\
 One server each, with the same sessions and events. Every measurement starts with an empty page
@@ -31,6 +33,12 @@ was made without limits, and is not included."""
 PREPARED_NOTES = """\
 The copy and the only full backup were made before the turns, without limits. Both restores start
 with an empty page cache, and end when the node is ready."""
+
+PULL_NOTES = """\
+One server each, with an empty page cache at each pull. Holdfast's state is aged. The copy goes to a
+second machine, and 60 chat turns per second run meanwhile, except in the rows "alone". "snapshot"
+is "holdfast snapshot save". "backup" is the same with --max-age 36h, or curl of the newest full
+backup if the build lacks that flag, or a plain pg_basebackup."""
 
 
 def measure(system: Holdfast | Postgres, part: str) -> dict[str, float]:
@@ -126,6 +134,26 @@ def compare_aged_sizes(model: Model, options: argparse.Namespace) -> None:
     print(AGING_NOTES)
 
 
+def compare_pulls(model: Model, options: argparse.Namespace) -> None:
+    table = Table()
+    say("filling Holdfast")
+    node = Holdfast(model, options.size, is_aged=True)
+    systems: list[Holdfast | Postgres] = [node]
+    if options.postgres == "true":
+        say("filling PostgreSQL")
+        systems.append(Postgres(model, node.n_sessions_before_aging))
+    servers = [*systems, *([node.run_by(Path(options.earlier))] if options.earlier else [])]
+    for server in servers:
+        table.add(server.title, {"state, GB": server.state_bytes / 1e9})
+    for server in servers * model.rounds:
+        for figures in pull.measure(model, server):
+            table.add(server.title, figures)
+    table.show([server.title for server in servers])
+    print(PULL_NOTES)
+    for system in systems:
+        system.close()
+
+
 def finishing_figures(job: Job) -> dict[str, float]:
     return {
         "finishing a prepared restore, s": job.seconds,
@@ -214,12 +242,14 @@ def main() -> None:
             f"for reads and writes together; --transfer-rate is {model.transfer_rate}. "
             f"Rounds: {model.rounds}, shown as median (range)."
         )
-        if compared := [part for part in parts if part not in ("variants", "aging", "prepared")]:
+        if compared := [part for part in parts if part not in SEPARATE_PARTS]:
             compare(model, options, compared)
         if "variants" in parts:
             compare_variants(model, options)
         if "aging" in parts:
             compare_aged_sizes(model, options)
+        if "pull" in parts:
+            compare_pulls(model, options)
         if "prepared" in parts:
             (compare_prepared_builds if options.earlier else compare_prepared_sizes)(model, options)
 

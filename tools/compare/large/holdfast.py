@@ -1,6 +1,7 @@
 """The measurements of one Holdfast node. Each starts the node with an empty page cache."""
 
 import contextlib
+import copy
 import json
 import random
 import shutil
@@ -17,13 +18,16 @@ from .model import (
     CACHED_CLIENTS,
     CACHED_READS_PER_S,
     COLD_CLIENTS,
+    STEADY_TURNS_PER_S,
     TURN_CLIENTS,
     Job,
     Load,
     Model,
+    Turn,
     measured,
 )
-from .programs import PATIENCE_S, Command, Failed, run, serving
+from .programs import PATIENCE_S, Command, Failed, printing, run, serving
+from .pull import Pull
 from .table import say
 from .turns import Round, steady_rounds
 
@@ -80,6 +84,7 @@ class Holdfast:
         node = self._node
         with node.running(None, "--archive=none", f"--initial-cluster=n1={node.peer_address}"):
             fill(node.api, self.history, size_bytes)
+            self.n_sessions_before_aging = len(self.history.ids)  # As many are left after it.
             if is_aged:
                 say("aging")
                 age(node.api, self.history)
@@ -93,14 +98,29 @@ class Holdfast:
             self.state_bytes = node.api.state_bytes()
             self._n_events = node.api.get(f"{NAMESPACE}/stats")["events"]
 
+    def run_by(self, earlier: Path) -> "Holdfast":
+        """The same data directory, with an earlier build that can open it."""
+        other = copy.copy(self)
+        other.title, other._build = "earlier", earlier
+        other._node = Node(self._model, earlier, self.title, 1)
+        return other
+
     def close(self) -> None:
         shutil.rmtree(self._node.directory)
         if self._prepared.exists():
             shutil.rmtree(self._prepared)
 
-    def _cold_node(self) -> contextlib.AbstractContextManager[None]:
+    @contextlib.contextmanager
+    def cold_server(self) -> Iterator[None]:
+        """The node is ready, and has checked its archive."""
         evict(self._node.directory)
-        return self._node.running(self._first)
+        with self._node.running(self._first):
+            while not (archives := self._node.api.get("/v1/archives"))["items"]:
+                if error := archives["repositories"][0]["error"]:
+                    raise Failed(f"the node cannot read its archive: {error}")
+                time.sleep(0.2)
+            time.sleep(0.2)
+            yield
 
     def _bench(self, *flags: str) -> str:
         common = [f"--endpoint={self._node.address}", "--warmup=0", "--output=json"]
@@ -117,7 +137,7 @@ class Holdfast:
             raise Failed(f"the copy has only {n_events} of {self._n_events} events")
 
     def backup(self) -> Job:
-        with self._cold_node():
+        with self.cold_server():
             # An unchanged state would need no new backup.
             self._node.api.request("PUT", f"{NAMESPACE}/items/changed", str(time.time()))
             with measured(self._first) as job:
@@ -172,7 +192,7 @@ class Holdfast:
 
     def join(self) -> Job:
         flags = [f"--join=http://{self._node.address}", "--role=standby", "--archive=none"]
-        with self._cold_node(), contextlib.ExitStack() as stack:
+        with self.cold_server(), contextlib.ExitStack() as stack:
             with measured(self._second) as job:
                 stack.enter_context(self._other.running(self._second, *flags))
             self._check_copy()
@@ -192,7 +212,7 @@ class Holdfast:
     def reads(self) -> tuple[Load, Load]:
         """Reads of random histories, and meanwhile of one cached row."""
         pace = [f"--connections={CACHED_CLIENTS}", f"--rate={CACHED_READS_PER_S}"]
-        with self._cold_node(), ThreadPoolExecutor(COLD_CLIENTS) as pool:
+        with self.cold_server(), ThreadPoolExecutor(COLD_CLIENTS) as pool:
             self._node.api.request("GET", f"{NAMESPACE}/items?values=true")
             start = time.monotonic()
             clients = pool.map(self._read_histories, [start + self._model.seconds] * COLD_CLIENTS)
@@ -241,6 +261,41 @@ class Holdfast:
                 servers.append(node.running(machine.group, f"--archive={archive}"))
             list(pool.map(stack.enter_context, servers))
             yield from steady_rounds(model, machines, lambda seconds: self._load(seconds, *flags))
+
+    @contextlib.contextmanager
+    def steady_turns(self) -> Iterator[list[Turn]]:
+        output = self._model.machines[0].volume.path.with_name("turns.log")  # Not on a volume.
+        command: Command = [
+            self._model.build / "holdfast-bench",
+            f"--endpoint={self._node.address}",
+            "--workload=turns",
+            "--print-turns",
+            f"--connections={TURN_CLIENTS}",
+            f"--rate={STEADY_TURNS_PER_S}",
+            f"--duration={PATIENCE_S}",
+        ]
+        turns: list[Turn] = []
+        with printing(command, output, signal.SIGTERM) as check:
+            yield turns
+            end_s = time.time()
+            # Each client has at most one turn open, so by then all earlier ones have ended.
+            while sum(turn.due_s > end_s for turn in turns) < 2 * TURN_CLIENTS:
+                time.sleep(0.5)
+                check()
+                lines = output.read_text().split("\n")[:-1]
+                turns[:] = (Turn(int(end) / 1000, float(ms)) for end, ms in map(str.split, lines))
+
+    def pulls(self, directory: Path) -> dict[str, Pull]:
+        file = directory / "backup.image"
+        save: Command = [self._build / "holdfast", "-e", self._node.address, "snapshot", "save"]
+        backup = Pull([*save, "--max-age=36h", file])
+        if "--max-age" not in run([*save, "--help"]):
+            # The recipe in the manual of 0.7.0.
+            script = """id=$(curl -sSf "$0" | jq -r '.items | max_by(.revision).id') &&
+                curl -sSf -o "$1" "$0/$id/content" && "$2" snapshot verify "$1" && sync "$1" """
+            url = f"http://{self._node.address}/v1/archives"
+            backup = Pull(["sh", "-c", script, url, file, save[0]], is_written_first=True)
+        return {"snapshot": Pull([*save, file], is_written_first=True), "backup": backup}
 
     def starts_after_kill(self, model: Model) -> Iterator[float]:
         """Seconds until a read succeeds, after a SIGKILL at the end of a load of chat turns."""

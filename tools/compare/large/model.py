@@ -15,6 +15,7 @@ COLD_CLIENTS = 16
 CACHED_CLIENTS = 4
 CACHED_READS_PER_S = 40
 TURN_CLIENTS = 64
+STEADY_TURNS_PER_S = 60  # Beside a pull.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -73,6 +74,16 @@ class Job:
     reads: int = 0
     writes: int = 0
     written_bytes: int = 0
+
+
+@dataclasses.dataclass(frozen=True)
+class Turn:
+    end_s: float  # Unix time.
+    latency_ms: float
+
+    @property
+    def due_s(self) -> float:
+        return self.end_s - self.latency_ms / 1000
 
 
 @dataclasses.dataclass(frozen=True)

@@ -2,7 +2,9 @@
 
 import contextlib
 import shutil
+import signal
 import subprocess
+import time
 from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -13,19 +15,23 @@ from .model import (
     CACHED_CLIENTS,
     CACHED_READS_PER_S,
     COLD_CLIENTS,
+    STEADY_TURNS_PER_S,
     TURN_CLIENTS,
     Job,
     Load,
     Model,
+    Turn,
     measured,
 )
 from .postgres_server import PostgresServer, program
-from .programs import Failed, command_line, run
+from .programs import PATIENCE_S, Command, Failed, command_line, printing, run
+from .pull import Pull
 from .table import say
 from .turns import Round, steady_rounds
 
 TURNS = Path(__file__).resolve().parent.parent / "turns"
 CONNECTING_S = 30  # The time of pgbench includes connecting, which can take all of a shorter load.
+CATCHING_UP_S = 3  # For turns that are late. Omitting any would favor PostgreSQL.
 TEXTS = 1024
 READ_CACHED = "SELECT left(words, 256) FROM texts WHERE number = 1"
 READ_HISTORY = r"""\set s random(0, :sessions - 1)
@@ -59,7 +65,7 @@ class Postgres:
         self._first, self._second = (machine.group for machine in model.machines[:2])
         self._backup = self._home / "backup"
         self._logs = self._home.parent.with_name("pgbench")  # Not on a volume.
-        self._logs.mkdir()
+        self._logs.mkdir(exist_ok=True)
         shutil.chown(self._logs, "postgres")
         self._server = server = PostgresServer(self._home / "primary", model.ports[0])
         other_home = model.machines[1].volume.path / "postgres"
@@ -100,25 +106,35 @@ class Postgres:
         self._server.ask(ADD_SESSIONS)
         self._server.ask("VACUUM (FREEZE, ANALYZE) sessions, events, texts")
 
-    def _cold_server(self) -> contextlib.AbstractContextManager[None]:
+    def cold_server(self) -> contextlib.AbstractContextManager[None]:
         evict(self._server.directory)
         return self._server.running(self._first)
 
-    def _base_backup(self, target: Path, group: Group | None, *flags: str) -> None:
+    def _base_backup_command(self, target: Path) -> Command:
         source = ["-d", self._server.url, "--checkpoint=fast"]
-        run([*program("pg_basebackup"), *source, "-D", target, *flags], group)
+        return [*program("pg_basebackup"), *source, "-D", target]
 
-    def _load(self, name: str, script: str, seconds: int, *flags: str) -> Load:
+    def _base_backup(self, target: Path, group: Group | None, *flags: str) -> None:
+        run([*self._base_backup_command(target), *flags], group)
+
+    def _pgbench(self, name: str, script: str, seconds: int, *flags: str) -> Command:
         path = self._logs / f"{name}.sql"
         path.write_text(script)
         path.chmod(0o644)
         common = ["-n", "-Mprepared", f"-T{seconds}", "-l", f"--log-prefix={path}"]
-        report = run([*program("pgbench"), *common, "-f", path, *flags, self._server.url])
-        (log,) = self._logs.glob(f"{path.name}.*")
-        latencies_ms = [int(line.split()[2]) / 1000 for line in log.read_text().splitlines()]
+        return [*program("pgbench"), *common, "-f", path, *flags, self._server.url]
+
+    def _take_log(self, name: str) -> list[Turn]:
+        (log,) = self._logs.glob(f"{name}.sql.*")
+        rows = [line.split() for line in log.read_text().splitlines()]
         log.unlink()
+        return [Turn(int(row[4]) + int(row[5]) / 1e6, int(row[2]) / 1000) for row in rows]
+
+    def _load(self, name: str, script: str, seconds: int, *flags: str) -> Load:
+        report = run(self._pgbench(name, script, seconds, *flags))
+        latencies_ms = [turn.latency_ms for turn in self._take_log(name)]
         if not latencies_ms:
-            problem = f"pgbench completed no transaction of {path.name} in {seconds} s"
+            problem = f"pgbench completed no transaction of {name}.sql in {seconds} s"
             if seconds >= CONNECTING_S:
                 raise Failed(problem)
             say(f"{problem}; repeating it for twice as long")
@@ -127,7 +143,7 @@ class Postgres:
 
     def backup(self) -> Job:
         shutil.rmtree(self._backup)
-        with self._cold_server(), measured(self._first) as job:
+        with self.cold_server(), measured(self._first) as job:
             self._base_backup(self._backup, self._first)
         return job
 
@@ -143,7 +159,7 @@ class Postgres:
 
     def join(self) -> Job:
         group = self._second
-        with self._cold_server(), contextlib.ExitStack() as stack, measured(group) as job:
+        with self.cold_server(), contextlib.ExitStack() as stack, measured(group) as job:
             self._base_backup(self._other.directory, group, "--write-recovery-conf")
             stack.enter_context(self._other.running(group))
         shutil.rmtree(self._other.directory)
@@ -153,20 +169,45 @@ class Postgres:
         seconds = self._model.seconds
         pace = [f"-c{CACHED_CLIENTS}", f"--rate={CACHED_READS_PER_S}"]
         flags = [f"-c{COLD_CLIENTS}", f"-Dsessions={self._n_sessions}"]
-        with self._cold_server(), ThreadPoolExecutor(1) as pool:
+        with self.cold_server(), ThreadPoolExecutor(1) as pool:
             self._server.ask(READ_CACHED)
             cached = pool.submit(self._load, "cached", READ_CACHED, seconds, *pace)
             return self._load("cold", READ_HISTORY, seconds, *flags), cached.result()
 
+    def _turn_flags(self) -> list[str]:
+        clients = [f"-c{TURN_CLIENTS}", f"-Dclients={TURN_CLIENTS}"]
+        return [*clients, f"-Dtexts={TEXTS}", "-Dn=0", f"-Dsessions={self._n_sessions}"]
+
     def _turns(self, seconds: int) -> Load:
-        flags = [f"-c{TURN_CLIENTS}", f"-Dclients={TURN_CLIENTS}", f"-Dtexts={TEXTS}", "-Dn=0"]
         script = (TURNS / "turn.sql").read_text()
         with ThreadPoolExecutor(1) as pool:
             expiry = pool.submit(self._load, "expire", (TURNS / "expire.sql").read_text(), seconds)
-            load = self._load("turn", script, seconds, f"-Dsessions={self._n_sessions}", *flags)
+            load = self._load("turn", script, seconds, *self._turn_flags())
             expiry.result()
         self._n_sessions += load.count // 10  # See turn.sql. Counting them would read them all.
         return load
+
+    @contextlib.contextmanager
+    def steady_turns(self) -> Iterator[list[Turn]]:
+        """SIGALRM ends the time of pgbench. It writes its log only then."""
+        flags = {"turn": [*self._turn_flags(), f"--rate={STEADY_TURNS_PER_S}"], "expire": []}
+        turns: list[Turn] = []
+        with contextlib.ExitStack() as stack:
+            checks = []
+            for name in flags:
+                script, output = (TURNS / f"{name}.sql").read_text(), self._logs / f"{name}.out"
+                command = self._pgbench(name, script, PATIENCE_S, *flags[name])
+                checks.append(stack.enter_context(printing(command, output, signal.SIGALRM)))
+            yield turns
+            time.sleep(CATCHING_UP_S)
+            for check in checks:
+                check()
+        self._take_log("expire")
+        turns += self._take_log("turn")
+        self._n_sessions += len(turns) // 10
+
+    def pulls(self, directory: Path) -> dict[str, Pull]:
+        return {"backup": Pull(self._base_backup_command(directory / "copy"))}
 
     def turns(self, model: Model) -> Iterator[Round]:
         evict(self._server.directory)

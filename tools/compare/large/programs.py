@@ -33,6 +33,23 @@ def run(command: Command, group: Group | None = None) -> str:
 
 
 @contextlib.contextmanager
+def printing(command: Command, output: Path, stop: signal.Signals) -> Iterator[Callable[[], None]]:
+    """Run a program during the block. The function raises Failed if it has exited."""
+    with output.open("w") as file:
+        process = subprocess.Popen(command_line(command), stdout=file, stderr=file, cwd="/")
+
+    def check() -> None:
+        if process.poll() is not None:
+            raise Failed(f"the load exited early: {output.read_text()[-1000:]}")
+
+    try:
+        yield check
+    finally:
+        process.send_signal(stop)
+        process.wait()
+
+
+@contextlib.contextmanager
 def serving(
     command: Command,
     group: Group | None,

@@ -30,7 +30,9 @@ def make_mounts_private() -> None:
 class Requests:
     reads: int
     writes: int
+    read_bytes: int
     written_bytes: int
+    queued_ms: int  # The sum of the times that the requests took.
 
 
 class Volume:
@@ -84,4 +86,10 @@ class Volume:
     def requests(self) -> Requests:
         """So far, as the device has counted them."""
         stat = [int(field) for field in (self._block / "stat").read_text().split()]
-        return Requests(reads=stat[0], writes=stat[4], written_bytes=512 * stat[6])
+        return Requests(
+            reads=stat[0],
+            writes=stat[4],
+            read_bytes=512 * stat[2],
+            written_bytes=512 * stat[6],
+            queued_ms=stat[10],
+        )

@@ -11,7 +11,7 @@ to_bytes() {
 }
 
 run_large() {
-    local known='backup|restore|join|reads|turns|kill|variants|aging|prepared'
+    local known='backup|restore|join|reads|turns|kill|variants|aging|pull|prepared'
     local -a memories sizes
     [[ $parts, =~ ^(($known),)+$ ]] || die "--parts $parts is not a list of ${known//|/, }"
     [[ $iops =~ ^[0-9]+$ ]] || die "--iops $iops is not a number"

@@ -1,0 +1,159 @@
+"""A backup job pulls a copy of the state to the second machine, while clients chat."""
+
+import contextlib
+import dataclasses
+import shutil
+import subprocess
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Protocol
+
+from .model import Load, Model, Turn
+from .programs import Command, Failed, command_line
+from .volume import Requests, Volume
+
+WARMUP_S = 5
+LOOK_S = 0.05
+
+
+@dataclasses.dataclass(frozen=True)
+class Pull:
+    command: Command  # It writes into the directory for pulls.
+    is_written_first: bool = False  # The server writes a file before it sends the first byte.
+
+
+class Server(Protocol):
+    title: str
+
+    def cold_server(self) -> contextlib.AbstractContextManager[None]: ...
+
+    def steady_turns(self) -> contextlib.AbstractContextManager[list[Turn]]:
+        """After the block, the list has at least the turns that were due until its end."""
+
+    def pulls(self, directory: Path) -> dict[str, Pull]: ...
+
+
+@dataclasses.dataclass(frozen=True)
+class Moment:
+    time_s: float
+    disk: Requests
+
+
+@dataclasses.dataclass(frozen=True)
+class Course:
+    start: Moment
+    first_byte: Moment
+    last_byte: Moment
+    end: Moment  # After the command has verified or synced its copy.
+    size_bytes: int
+
+    def queue_depth(self) -> float:
+        """The mean number of requests at the server's disk during the download."""
+        first, last = self.first_byte, self.last_byte
+        return (last.disk.queued_ms - first.disk.queued_ms) / 1000 / (last.time_s - first.time_s)
+
+
+def _size(directory: Path) -> int:
+    size = 0
+    for path in directory.rglob("*"):
+        with contextlib.suppress(FileNotFoundError):  # The command renames its file.
+            size += path.stat().st_size if path.is_file() else 0
+    return size
+
+
+def _watch(directory: Path, is_running: Callable[[], bool], volume: Volume) -> Course:
+    def now() -> Moment:
+        return Moment(time.time(), volume.requests())
+
+    start = first_byte = last_byte = now()
+    size, was_running = 0, True
+    while was_running:
+        time.sleep(LOOK_S)
+        was_running = is_running()
+        if (new_size := _size(directory)) > size:
+            size, last_byte = new_size, now()
+        elif size == 0:
+            first_byte = now()
+    return Course(start, first_byte, last_byte, now(), size)
+
+
+@contextlib.contextmanager
+def _directory_for_pulls(model: Model) -> Iterator[Path]:
+    directory = model.machines[1].volume.path / "pulls"
+    directory.mkdir()
+    directory.chmod(0o777)  # For the user postgres.
+    yield directory
+    with model.unlimited():
+        shutil.rmtree(directory)
+
+
+def _run(model: Model, server: Server, name: str) -> Course:
+    with _directory_for_pulls(model) as directory, tempfile.TemporaryFile("w+") as output:
+        command = command_line(server.pulls(directory)[name].command, model.machines[1].group)
+        with subprocess.Popen(command, stdout=output, stderr=output, cwd="/") as job:
+            course = _watch(directory, lambda: job.poll() is None, model.machines[0].volume)
+        output.seek(0)
+        said = output.read()
+    if job.returncode != 0 or "warning" in said:
+        raise Failed(f"the pull of a {name} exited with status {job.returncode}: {said[-1000:]}")
+    return course
+
+
+def _latency(turns: list[Turn], title: str, start_s: float, end_s: float) -> dict[str, float]:
+    """Of the turns that were due in this time, however late they ended."""
+    latencies_ms = [turn.latency_ms for turn in turns if start_s <= turn.due_s <= end_s]
+    if not latencies_ms:
+        return {}
+    load = Load.of(latencies_ms, len(latencies_ms) / (end_s - start_s))
+    return {f"{title}: turn, p50, ms": load.p50_ms, f"{title}: turn, p99, ms": load.p99_ms}
+
+
+def without_pull(model: Model, server: Server) -> dict[str, float]:
+    with server.cold_server(), server.steady_turns() as turns:
+        time.sleep(min(WARMUP_S, model.warmup_s))
+        start_s = time.time()
+        time.sleep(model.seconds)
+    return _latency(turns, "no pull", start_s, start_s + model.seconds)
+
+
+def beside_turns(model: Model, server: Server, name: str, pull: Pull) -> dict[str, float]:
+    with server.cold_server(), server.steady_turns() as turns:
+        time.sleep(min(WARMUP_S, model.warmup_s))
+        course = _run(model, server, name)
+    first, last = course.first_byte, course.last_byte
+    figures = {f"{name}: whole pull, s": course.end.time_s - course.start.time_s}
+    if pull.is_written_first:
+        figures[f"{name}, writing: s"] = first.time_s - course.start.time_s
+        figures |= _latency(turns, f"{name}, writing", course.start.time_s, first.time_s)
+    figures[f"{name}, download: s"] = last.time_s - first.time_s
+    figures |= _latency(turns, f"{name}, download", first.time_s, last.time_s)
+    figures[f"{name}, download: mean queue depth"] = course.queue_depth()
+    figures[f"{name}: file, GB"] = course.size_bytes / 1e9
+    return figures
+
+
+def alone(model: Model, server: Server, name: str) -> dict[str, float]:
+    """The work of the server's disk, relative to reading the file once."""
+    with server.cold_server():
+        course = _run(model, server, name)
+    before, after = course.start.disk, course.end.disk
+    written_bytes = after.written_bytes - before.written_bytes
+    figures = {f"{name}, alone: written, % of the file": 100 * written_bytes / course.size_bytes}
+    figures[f"{name}, alone: mean queue depth"] = course.queue_depth()
+    if model.iops and model.bytes_per_s:
+        n_requests = after.reads + after.writes - before.reads - before.writes
+        n_bytes = after.read_bytes - before.read_bytes + written_bytes
+        disk_s = max(n_requests / model.iops, n_bytes / model.bytes_per_s)
+        once_s = course.size_bytes / model.bytes_per_s
+        figures[f"{name}, alone: calculated disk time, % of one read"] = 100 * disk_s / once_s
+    return figures
+
+
+def measure(model: Model, server: Server) -> Iterator[dict[str, float]]:
+    """One round."""
+    yield without_pull(model, server)
+    for name, pull in server.pulls(Path()).items():
+        yield beside_turns(model, server, name, pull)
+    yield alone(model, server, "backup")
