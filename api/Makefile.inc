@@ -22,9 +22,11 @@ libapi_a_SOURCES = \
 	api/activity/recorder.c api/activity/recorder.h \
 	api/activity/recorder_audit.c \
 	api/activity/request_record.c api/activity/request_record.h \
-	api/admin/archives.c \
+	api/admin/archives.c api/admin/archives.h \
 	api/admin/cluster.c \
 	api/admin/credentials.c \
+	api/admin/download.c api/admin/download.h \
+	api/admin/download_response.c api/admin/download_response.h \
 	api/admin/export.c \
 	api/admin/handlers.h \
 	api/admin/images.c api/admin/images.h \

@@ -30,6 +30,7 @@ libstorage_a_SOURCES = \
 	storage/archive/backup/catalog_tail.c storage/archive/backup/catalog_tail.h \
 	storage/archive/backup/chain_walk.c storage/archive/backup/chain_walk.h \
 	storage/archive/backup/contents.c storage/archive/backup/contents.h \
+	storage/archive/backup/contents_relay.c storage/archive/backup/contents_relay.h \
 	storage/archive/backup/copy.c storage/archive/backup/copy.h \
 	storage/archive/backup/copy_check.c storage/archive/backup/copy_check.h \
 	storage/archive/backup/delta.c storage/archive/backup/delta.h \
@@ -202,6 +203,7 @@ libstorage_a_SOURCES = \
 	storage/snapshot/image_export.c storage/snapshot/image_export.h \
 	storage/snapshot/image_file.c storage/snapshot/image_file.h \
 	storage/snapshot/image_import.c storage/snapshot/image_import.h \
+	storage/snapshot/image_receiver.h \
 	storage/snapshot/image_spool.c storage/snapshot/image_spool.h \
 	storage/snapshot/image_spool_export.c \
 	storage/snapshot/image_spool_files.c \

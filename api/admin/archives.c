@@ -1,30 +1,29 @@
 /* /v1/archives: what this node archives and mirrors, and where. Each node answers for itself: its
  * local repository is its own, and what all nodes share is archived by one of them. The content of
- * a full comes from any node, which fetches it from where it is. */
+ * a full comes from any node, which relays it from where it is. */
+#include "api/admin/archives.h"
+
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/admin/download.h"
 #include "api/admin/handlers.h"
-#include "api/admin/images.h"
 #include "api/http/problem.h"
 #include "api/input/conditions.h"
 #include "api/render/render.h"
 #include "api/thread/context.h"
 #include "base/core/memory.h"
+#include "base/os/clock.h"
 #include "raft/members/writers.h"
 #include "raft/node/node.h"
 #include "storage/archive/archiver/archive.h"
 #include "storage/archive/backup/contents.h"
 #include "storage/archive/mirror/mirror.h"
 
-#define ID_BYTES (LIMIT_NAME_BYTES + NAMES_BYTES + 16)
-
-_Static_assert(sizeof "http:///v1/archives//content" + LIMIT_ADDRESS_BYTES + ID_BYTES <=
-                   IMAGE_SOURCE_BYTES,
-               "a source holds the URL of any id that a client names, at any member");
+#define ID_BYTES CONTENTS_ID_BYTES
 
 static const char *const no_parameters[] = {NULL};
 
@@ -330,41 +329,81 @@ static bool copy_id(struct slice bytes, char id[ID_BYTES])
     return is_well;
 }
 
-/* Where the content of what the path names comes from; false: the request was answered. */
-static bool find_source(struct request *request, char source[IMAGE_SOURCE_BYTES])
+static struct contents_source source_of(const struct place *place, const struct catalog_full *full)
 {
-    char id[ID_BYTES];
-    char other_address[LIMIT_ADDRESS_BYTES + 1];
-    struct search search;
+    struct contents_source source = {.repository = place->number};
 
-    if (find_full(request, &search)) {
-        contents_source(search.place.number, search.full.directory, source);
-        return true;
-    }
-    find_other_node(request, other_address);
-    if (other_address[0] == '\0' || !copy_id(search.wanted, id) || is_forwarded(request)) {
-        fail_to_find(request, "");
-        return false;
-    }
-    contents_source_of_node(other_address, id, source);
-    return true;
+    make_id(place, full, source.id);
+    memcpy(source.directory, full->directory, sizeof source.directory);
+    return source;
 }
 
 void archive_get_content(struct request *request)
 {
-    const struct archive *archive = node_archive(request->thread->node);
-    char source[IMAGE_SOURCE_BYTES];
-    struct images_waiting *waiting;
+    struct contents_source source = {.repository = 0};
+    struct search search;
 
     if (!request_allows_parameters(request, no_parameters) || !has_archive(request)) {
         return;
     }
-    if (find_source(request, source) &&
-        !images_answer_named(request, archive_contents(archive), source)) {
-        waiting = images_wait_for(request, archive_contents(archive));
-        memcpy(waiting->asked.source, source, sizeof source);
-        images_ask(waiting);
+    if (find_full(request, &search)) {
+        source = source_of(&search.place, &search.full);
+        source.is_for_relay = is_forwarded(request);
+    } else {
+        find_other_node(request, source.api_address);
+        if (source.api_address[0] == '\0' || !copy_id(search.wanted, source.id) ||
+            is_forwarded(request)) {
+            fail_to_find(request, "");
+            return;
+        }
     }
+    download_backup(request, &source, false);
+}
+
+/* --- A recent full backup, in place of a snapshot --- */
+
+struct recent {
+    uint64_t index;   /* A backup qualifies if it has this index, ... */
+    uint64_t time_ms; /* ... or if its state is later than this. */
+    uint64_t best_index;
+    struct contents_source best;
+};
+
+/* After a rollback, a repository can hold backups of a discarded history. Only its writer checks
+ * that, so a shared repository does not count. */
+static bool look_for_recent(void *data, const struct place *place, const struct catalog_full *full)
+{
+    struct recent *recent = data;
+
+    if (place->status.is_local && place->status.has_own_history && full->is_whole &&
+        full->index > recent->best_index &&
+        (full->index == recent->index || full->time_ms > recent->time_ms)) {
+        recent->best_index = full->index;
+        recent->best = source_of(place, full);
+    }
+    return true;
+}
+
+/* A stale read has no cluster time. The time of the last write could be days ago, and would make an
+ * old backup look recent, so this node's clock is used. */
+static uint64_t now_of(const struct view *view)
+{
+    const uint64_t now_ms = view->now_ms == 0 ? clock_wall_ms() : view->now_ms;
+
+    return now_ms > view->state->time_ms ? now_ms : view->state->time_ms;
+}
+
+bool archives_answer_recent(struct request *request, const struct view *view, uint64_t max_age_ms)
+{
+    const uint64_t now_ms = now_of(view);
+    struct recent recent = {.index = view->state->applied_index,
+                            .time_ms = now_ms > max_age_ms ? now_ms - max_age_ms : 0};
+
+    walk_fulls(request->thread, look_for_recent, &recent);
+    if (recent.best_index > 0) {
+        download_backup(request, &recent.best, true);
+    }
+    return recent.best_index > 0;
 }
 
 /* Answers at once: a full may take minutes. Each repository's "completed" reaches its "request". */

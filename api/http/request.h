@@ -115,6 +115,9 @@ struct request {
     /* Set by a handler that waits for an event before it answers: a client that closes its sending
      * side then counts as gone. Without this it still gets its answer. */
     bool is_long_poll;
+    /* Set by a handler that waits for a file. The same applies, unless the client closes its
+     * sending side right after the request, as some tools do that still want the response. */
+    bool awaits_file;
     /* Set by a handler before a read, or NULL: answers instead of a 503, if nobody confirms
      * that this node is up to date. */
     void (*on_unconfirmed)(struct request *request);

@@ -18,7 +18,7 @@
  * What can go wrong:
  * - The request is malformed, too large or too slow: it gets its 4xx from WORKING, then ENDING.
  * - The client closes its side: what it sent is answered, then ENDING. But where nobody knows when
- *   more will come (WAITING, or a long poll), it is taken as gone: CLOSED.
+ *   more will come (a stream, a long poll, or a wait for a file), it is taken as gone: CLOSED.
  * - The connection breaks, or the client does not read: CLOSED. A request that is being worked on
  * is gone, and the memory waits for its answer. */
 #include "api/server/connection_private.h"
@@ -34,6 +34,7 @@
 
 #define READ_BYTES     8192  /* The first buffer of a connection. */
 #define READ_MAX_BYTES 65536 /* Room made for one read of a body. */
+#define HALF_CLOSE_MS  1000  /* See request.awaits_file. */
 
 static void maybe_free(struct connection *c);
 
@@ -91,10 +92,11 @@ void connection_check(const struct connection *c)
     CHECK(!c->is_dirty || c->state != CLOSED);
 }
 
-/* The client has closed its side, has all that there is, and may get no more for long. */
+/* The client has closed its side and has been sent everything, and more may not come for long. */
 static bool is_abandoned(const struct connection *c)
 {
-    bool is_long = c->state == WAITING || (c->state == WORKING && c->request.is_long_poll);
+    bool is_long = (c->state == WAITING && connection_has_open_body(c)) ||
+                   (c->state == WORKING && c->request.is_long_poll);
 
     return c->at_end && unsent(c) == 0 && (is_long || c->state == ENDING);
 }
@@ -251,11 +253,17 @@ uv_buf_t connection_on_room(struct client_socket *socket)
     return uv_buf_init((char *)c->in.data + c->in.size, (unsigned)(c->in.capacity - c->in.size));
 }
 
+static bool has_given_up_on_file(const struct connection *c)
+{
+    return c->state == WORKING && c->request.awaits_file &&
+           connection_now_ms(c) - c->since_ms > HALF_CLOSE_MS;
+}
+
 static void on_input_end(struct connection *c, bool is_broken)
 {
     c->is_reading = false;
     c->at_end = true;
-    if (is_broken || is_abandoned(c)) {
+    if (is_broken || is_abandoned(c) || has_given_up_on_file(c)) {
         connection_close(c);
     } else {
         (void)client_socket_read(&c->socket, false); /* There is nothing more. */

@@ -171,6 +171,8 @@
 #define LIMIT_SPOOL_KEEP_MS  (5u * 60 * 1000) /* Unused: a broken download can go on until then. */
 #define LIMIT_SPOOL_AGE_MS   (6u * 3600 * 1000) /* Then its readers are cut off. */
 #define LIMIT_SPOOL_REQUESTS 256u               /* That wait for one. */
+#define LIMIT_DOWNLOADS      256u               /* Per node. Each needs a thread and 1 MiB. */
+#define LIMIT_BACKUP_READERS 16u                /* That read a full backup, with 10 MB each. */
 #define LIMIT_STREAM_BYTES   (128u << 10)       /* Of a file, on its way to one client. */
 
 #endif

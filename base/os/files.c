@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -85,6 +86,42 @@ enum status files_read(int fd, uint64_t offset, size_t size, const char *path, s
         done += n > 0 ? (size_t)n : 0;
     }
     (void)buffer_extend(bytes, done); /* The bytes are there already. */
+    return STATUS_OK;
+}
+
+/* How many blocks this thread has read from disks. */
+static long blocks_read(void)
+{
+    struct rusage usage;
+
+    return getrusage(RUSAGE_THREAD, &usage) == 0 ? usage.ru_inblock : 0;
+}
+
+enum status files_read_gently(int fd, uint64_t offset, size_t size, const char *path,
+                              struct buffer *bytes, struct error *error)
+{
+    const uint64_t end = offset + size;
+
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM); /* Only advice. */
+    while (offset < end) {
+        /* Aligned, because the kernel drops only whole pages. */
+        const uint64_t boundary = offset - offset % FILES_GENTLE_BYTES + FILES_GENTLE_BYTES;
+        const size_t wanted = (size_t)((boundary < end ? boundary : end) - offset);
+        const size_t before = bytes->size;
+        const long blocks = blocks_read();
+        enum status status = files_read(fd, offset, wanted, path, bytes, error);
+
+        if (status != STATUS_OK) {
+            return status;
+        }
+        if (blocks_read() != blocks) {
+            (void)posix_fadvise(fd, (off_t)offset, (off_t)wanted, POSIX_FADV_DONTNEED);
+        }
+        if (bytes->size - before < wanted) {
+            break;
+        }
+        offset += wanted;
+    }
     return STATUS_OK;
 }
 

@@ -30,6 +30,13 @@ MUST_USE bool files_sync_range(int fd, uint64_t offset, size_t size, unsigned fl
 MUST_USE enum status files_read(int fd, uint64_t offset, size_t size, const char *path,
                                 struct buffer *bytes, struct error *error);
 
+/* The same for a large file that is read once, beside more urgent work: the disk gets one small
+ * request at a time, and what came from it does not stay in the page cache. This turns off
+ * read-ahead for @fd. */
+#define FILES_GENTLE_BYTES (128u << 10) /* 1 ms on a disk of 125 MB/s. */
+MUST_USE enum status files_read_gently(int fd, uint64_t offset, size_t size, const char *path,
+                                       struct buffer *bytes, struct error *error);
+
 /* The file system of @path. Some do not tell their size, among them many behind FUSE: both numbers
  * are UINT64_MAX then, as what is unknown is not full. */
 struct files_space {

@@ -44,6 +44,16 @@ void image_digest_text(const uint8_t digest[IMAGE_DIGEST_BYTES],
     hex_text(digest, IMAGE_DIGEST_BYTES, text);
 }
 
+void image_write_tag(uint64_t revision, const uint8_t digest[IMAGE_DIGEST_BYTES],
+                     char tag[IMAGE_TAG_BYTES])
+{
+    char text[2 * IMAGE_DIGEST_BYTES + 1];
+
+    image_digest_text(digest, text);
+    (void)snprintf(tag, IMAGE_TAG_BYTES, "%llu-%.32s", (unsigned long long)revision,
+                   text); /* Fits. */
+}
+
 /* --- What writer and reader share --- */
 
 /* The digest of @digest (nothing before the header) and @piece. */

@@ -59,6 +59,11 @@ struct image_totals {
 void image_digest_text(const uint8_t digest[IMAGE_DIGEST_BYTES],
                        char text[2 * IMAGE_DIGEST_BYTES + 1]);
 
+/* The tag that identifies a file in HTTP: its revision, and the first half of its digest. */
+#define IMAGE_TAG_BYTES 64
+void image_write_tag(uint64_t revision, const uint8_t digest[IMAGE_DIGEST_BYTES],
+                     char tag[IMAGE_TAG_BYTES]);
+
 /* --- Writing --- */
 
 struct image_writer;

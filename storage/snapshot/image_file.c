@@ -38,11 +38,6 @@ enum status image_file_read(const struct image_file *file, uint64_t offset, size
     return files_read(file->fd, offset, size, file->name, bytes, error);
 }
 
-void image_file_prefetch(const struct image_file *file, uint64_t offset, size_t size)
-{
-    (void)posix_fadvise(file->fd, (off_t)offset, (off_t)size, POSIX_FADV_WILLNEED); /* A hint. */
-}
-
 /* --- Pieces --- */
 
 static void add_mark(struct piece_index *index)

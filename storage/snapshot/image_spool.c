@@ -1,7 +1,6 @@
 /* 1. A request finds an image that is fresh enough, or waits in the queue.
- * 2. The thread makes one, of the state as it is then, or fetches the one that is wanted. Whoever
- * wants an index up to its own gets it: those who came before it began, and those who came later
- * and want no more.
+ * 2. The thread makes one, of the state as it is then. Every request for that index or an earlier
+ * one gets it, also if it arrived meanwhile. If nobody can use it any more, the thread stops.
  * 3. The image stays in the list, and in its file, until nobody has used it for a while.
  *
  * What can go wrong:
@@ -20,6 +19,7 @@
 #include "base/core/check.h"
 #include "base/os/clock.h"
 #include "base/core/limits.h"
+#include "base/os/files.h"
 #include "base/os/log.h"
 #include "base/core/memory.h"
 #include "base/os/thread.h"
@@ -210,14 +210,22 @@ static void answer_all(struct image_spools *spools, const char *source, enum sta
 
 static bool is_fresh(const struct image_spool *spool, const struct image_spool_request *request)
 {
-    if (strcmp(spool->source, request->source) != 0) {
-        return false;
-    }
-    if (spool->source[0] != '\0' && !image_spool_is_export(spool)) {
-        return true; /* What is fetched never changes. */
-    }
-    return spool->facts.state.applied_index >= request->min_index &&
+    return strcmp(spool->source, request->source) == 0 &&
+           spool->facts.state.applied_index >= request->min_index &&
            strcmp(spool->facts.cluster_id, request->cluster_id) == 0;
+}
+
+bool image_spool_is_awaited(const struct image_spool *spool)
+{
+    struct queue *requests = &spool->spools->requests;
+
+    for (struct link *link = queue_first(requests); link != NULL;
+         link = queue_next(requests, link)) {
+        if (request_of(link)->is_for_member || is_fresh(spool, request_of(link))) {
+            return true;
+        }
+    }
+    return spool->is_for_member;
 }
 
 static void give(struct image_spool *spool, struct image_spool_request *request)
@@ -275,10 +283,8 @@ static void serve(struct image_spools *spools)
     if (status == STATUS_OK && spool != NULL) {
         publish(spools, spool);
     } else if (status != STATUS_OK && status != STATUS_CANCELED) {
-        const char *action = spools->options.has_exports ? "export " : "fetch ";
-
-        log_warn("image", "could not %s{source}%s: %s",
-                 source[0] == '\0' ? "export the state" : action, source, error.text);
+        log_warn("image", "could not export %s{source}%s: %s", source[0] == '\0' ? "the state" : "",
+                 source, error.text);
         answer_all(spools, whom, status, &error);
     }
 }
@@ -291,12 +297,9 @@ static void *run(void *data)
     if (spools->options.has_exports) {
         thread_set_name("exports");
         thread_give_way();
-    } else if (spools->options.fetch == NULL) {
+    } else {
         /* It holds a read transaction, and a member may wait for it: only its rate slows it. */
         thread_set_name("images");
-    } else {
-        thread_set_name("fetch");
-        thread_give_way();
     }
     (void)error_set(&closed, STATUS_CLOSED, "the node is shutting down");
     image_spools_lock(spools);
@@ -420,7 +423,7 @@ bool image_spools_request(struct image_spools *spools, struct image_spool_reques
     struct image_spool *spool;
     bool is_done = true;
 
-    CHECK(request->source[0] != '\0' || strlen(request->cluster_id) == IMAGE_CLUSTER_BYTES);
+    CHECK(strlen(request->cluster_id) == IMAGE_CLUSTER_BYTES);
     request->spool = NULL;
     image_spools_lock(spools);
     spool = find_fresh(spools, request);
@@ -540,17 +543,37 @@ static enum status check_age(struct image_spool *spool, struct error *error)
     return STATUS_OK;
 }
 
-enum status image_spool_read(struct image_spool *spool, uint64_t offset, size_t size,
-                             struct buffer *bytes, struct error *error)
+enum status image_spool_send(struct image_spool *spool, const struct image_receiver *receiver,
+                             struct error *error)
 {
-    enum status status = check_age(spool, error);
+    struct image_label label = {.bytes = spool->totals.file_bytes,
+                                .revision = spool->facts.state.revision};
+    struct buffer bytes = BUFFER_EMPTY;
+    enum status status = STATUS_OK;
+    struct image_range range;
 
-    if (status != STATUS_OK) {
-        return status;
+    memcpy(label.tag, spool->tag, sizeof label.tag);
+    range = receiver->choose(receiver->data, &label);
+    while (status == STATUS_OK && range.first < range.end) {
+        uint64_t size = FILES_GENTLE_BYTES - range.first % FILES_GENTLE_BYTES;
+
+        size = size < range.end - range.first ? size : range.end - range.first;
+        buffer_clear(&bytes);
+        status = check_age(spool, error);
+        if (status == STATUS_OK) {
+            status = files_read_gently(spool->download_fd, range.first, size, spool->path, &bytes,
+                                       error);
+        }
+        if (status == STATUS_OK && bytes.size < size) {
+            status = error_set(error, STATUS_IO, "\"%s\" was truncated", spool->path);
+        }
+        if (status == STATUS_OK) {
+            atomic_fetch_add(&spool->read_bytes, size);
+            status = receiver->take(receiver->data, buffer_slice(&bytes), error);
+        }
+        range.first += size;
     }
-    status = image_file_read(spool->file, offset, size, bytes, error);
-    image_file_prefetch(spool->file, offset + size, size);
-    atomic_fetch_add(&spool->read_bytes, size);
+    buffer_close(&bytes);
     return status;
 }
 

@@ -1,4 +1,4 @@
-/* Images in files, for all who want to send one: of this node's state, or fetched from elsewhere.
+/* Images of this node's state in files, for all who want to send one.
  * They are made by a thread of their own, one at a time, shared by everybody whom one is fresh
  * enough for, and removed when nobody has used it for a while. Their number, their age and the disk
  * space that they may take are bounded. Exports of namespaces are kept in the same way, by spools of
@@ -11,7 +11,7 @@
 #include <stdatomic.h>
 
 #include "base/os/mailbox.h"
-#include "storage/snapshot/image.h"
+#include "storage/snapshot/image_receiver.h"
 
 struct image_spools; /* All of a node. */
 struct image_spool;  /* One, while somebody holds a reference. */
@@ -34,11 +34,6 @@ struct image_spools_options {
     /* The thread of the images: a snapshot for a member has met damage. The store's on_damage() is
      * not called for that, and no further snapshot is made. NULL: it is damage like any other. */
     void (*on_damage)(void *data, const char *what);
-    /* The thread of the images: write the image that is called @source to @fd, from its beginning
-     * on, and give up soon after @is_canceled(@cancel_data) says so. NULL: there are no others than
-     * of the state. */
-    enum status (*fetch)(void *data, const char *source, int fd, bool (*is_canceled)(void *data),
-                         void *cancel_data, struct error *error);
 };
 
 /* STATUS_IO, STATUS_PERMISSION: the directory cannot be used. */
@@ -63,14 +58,14 @@ void image_spool_export_source(struct slice name, bool is_compressed,
 struct image_spool_request {
     struct message message; /* Its deliver() is the caller's. */
     struct mailbox *home;
-    char source[IMAGE_SOURCE_BYTES];          /* For fetch(). Or "" or an export: of the state ... */
+    char source[IMAGE_SOURCE_BYTES];          /* "", or an export: of the state ... */
     char cluster_id[IMAGE_CLUSTER_BYTES + 1]; /* ... of this cluster, ... */
     uint64_t min_index; /* ... of this index, which this node has executed, or a later one. */
     bool is_for_member; /* For a state transfer. */
     /* Filled in: STATUS_OK and @spool, a reference that the caller gives back; or why not, with the
      * story in @error. STATUS_DISK_FULL: there is no room. STATUS_BUSY: too many images are in use,
      * or too many requests wait. STATUS_CANCELED, STATUS_CLOSED, STATUS_IO, STATUS_CORRUPT; those
-     * of fetch() and of export_namespace(). */
+     * of export_namespace(). */
     enum status status;
     struct image_spool *spool;
     struct error error;
@@ -79,7 +74,7 @@ struct image_spool_request {
 /* True if @request is filled in already, and no message comes. */
 bool image_spools_request(struct image_spools *spools, struct image_spool_request *request);
 /* The request is not wanted any more: if nothing is on its way yet, its message comes at once, with
- * STATUS_CANCELED. The image is made all the same, for whoever asks next. */
+ * STATUS_CANCELED. The image is still completed while a later request could use it. */
 void image_spools_cancel(struct image_spools *spools, struct image_spool_request *request);
 
 /* The image from @source ("": of the state) with this tag (see image_spool_tag()), with a
@@ -105,19 +100,17 @@ bool image_spool_is_export(const struct image_spool *spool);
 bool image_spool_is_compressed_export(const struct image_spool *spool);
 const char *image_spool_source(const struct image_spool *spool);
 
-/* Of the image: its revision and the first half of its digest. */
-#define IMAGE_TAG_BYTES 64
-const char *image_spool_tag(const struct image_spool *spool);
+const char *image_spool_tag(const struct image_spool *spool); /* See image_write_tag(). */
 const struct image_facts *image_spool_facts(const struct image_spool *spool);
 const struct image_totals *image_spool_totals(const struct image_spool *spool);
 /* Of pieces: 0 to one less. */
 uint64_t image_spool_pieces(const struct image_spool *spool);
 
-/* Append what is there of @size bytes from @offset on, or a piece. Reads the file, which was mostly
- * written a moment ago, and has the system fetch what follows meanwhile. STATUS_CLOSED: it is too
- * old, and must not be used any longer. STATUS_IO. Only one thread may read pieces. */
-MUST_USE enum status image_spool_read(struct image_spool *spool, uint64_t offset, size_t size,
-                                      struct buffer *bytes, struct error *error);
+/* Send the part of the file that @receiver chooses, with files_read_gently(). Waits for the disk.
+ * STATUS_CLOSED: the file has expired, and must not be used any longer. STATUS_IO. */
+MUST_USE enum status image_spool_send(struct image_spool *spool,
+                                      const struct image_receiver *receiver, struct error *error);
+/* Append a piece. Fails like image_spool_send(). Only one thread may read pieces. */
 MUST_USE enum status image_spool_piece(struct image_spool *spool, uint64_t number,
                                        struct buffer *bytes, struct error *error);
 

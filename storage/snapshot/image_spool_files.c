@@ -108,6 +108,9 @@ void image_spool_release_file(struct image_spool *spool)
     }
     (void)unlink(spool->path); /* If this fails, the next start removes the file. */
     image_file_close(spool->file);
+    if (spool->download_fd >= 0) {
+        (void)close(spool->download_fd); /* Only read. */
+    }
     free(spool->path);
     free(spool);
 }

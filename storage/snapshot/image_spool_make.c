@@ -1,13 +1,11 @@
-/* Making one image: an export of the state, at a rate, or one that is fetched, and checked. */
+/* Writing one snapshot or export to its file, at a limited rate. */
 #include "storage/snapshot/image_spool_private.h"
 
 #include <fcntl.h>
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/core/check.h"
 #include "base/os/clock.h"
 #include "base/os/files.h"
 #include "base/os/log.h"
@@ -15,11 +13,12 @@
 #include "storage/snapshot/image_export.h"
 
 #define MAX_WAIT_MS 100u /* Until it is looked again whether there is any hurry. */
+#define CHECK_MS    1000u /* Between two checks of whether anybody can still use the file. */
 /* A snapshot that did not fit is retried after this multiple of the time that it took, or when the
  * free space has grown or the state has shrunk by an eighth. */
 #define SHORTAGE_PAUSE 20u
 
-static struct image_making begin_making(struct image_spools *spools)
+static struct image_making begin_making(struct image_spools *spools, struct image_spool *spool)
 {
     uint64_t most = spools->options.reserve_bytes;
     uint64_t least = most / 8;
@@ -27,6 +26,8 @@ static struct image_making begin_making(struct image_spools *spools)
 
     return (struct image_making){
         .spools = spools,
+        .spool = spool,
+        .next_check_ms = clock_ms() + CHECK_MS,
         .pace = pace_of(spools->options.bytes_per_second, clock_ms()),
         .reserve_bytes = reserve < least ? least : reserve > most ? most : reserve,
     };
@@ -79,18 +80,57 @@ static enum status check_making(const struct image_making *making, struct error 
     return STATUS_OK;
 }
 
+/* A later request needs the state of its own time. So a file that nobody waits for is useless after
+ * the next write, but on an idle cluster it serves a client that retries. */
+static enum status check_use(const struct image_making *making, struct error *error)
+{
+    struct image_spools *spools = making->spools;
+    struct txn *txn = NULL;
+    enum status status;
+    bool is_wanted;
+
+    image_spools_lock(spools);
+    is_wanted = image_spool_is_awaited(making->spool);
+    image_spools_unlock(spools);
+    if (is_wanted) {
+        return STATUS_OK;
+    }
+    status = txn_begin_read(spools->options.store, &txn, error);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    is_wanted = txn_state(txn)->applied_index == making->spool->facts.state.applied_index;
+    txn_end_read(txn);
+    txn_reader_close(txn);
+    if (is_wanted) {
+        return STATUS_OK;
+    }
+    log_info("image", "stopped writing the %s, because its client has disconnected",
+             image_spools_noun(spools));
+    return error_set(error, STATUS_CANCELED, "its client has disconnected");
+}
+
 enum status image_making_advance(struct image_making *making, uint64_t bytes, struct error *error)
 {
+    enum status status;
+
     atomic_fetch_add(&making->spools->progress, bytes);
     keep_pace(making, bytes);
-    return check_making(making, error);
+    status = check_making(making, error);
+    if (status != STATUS_OK || clock_ms() < making->next_check_ms) {
+        return status;
+    }
+    making->next_check_ms = clock_ms() + CHECK_MS;
+    return check_use(making, error);
 }
 
 static enum status on_progress(void *data, const struct image_facts *facts, uint64_t bytes,
                                struct error *error)
 {
-    (void)facts;
-    return image_making_advance(data, bytes, error);
+    struct image_making *making = data;
+
+    making->spool->facts.state = facts->state;
+    return image_making_advance(making, bytes, error);
 }
 
 static char *make_path(struct image_spools *spools)
@@ -103,22 +143,21 @@ static char *make_path(struct image_spools *spools)
     return (char *)path.data; /* From malloc, as buffers are. */
 }
 
-static void write_tag(struct image_spool *spool)
-{
-    char digest[2 * IMAGE_DIGEST_BYTES + 1];
-
-    image_digest_text(spool->totals.digest, digest);
-    (void)snprintf(spool->tag, sizeof spool->tag, "%" PRIu64 "-%.32s", spool->facts.state.revision,
-                   digest); /* Fits. */
-}
-
-/* -1: it failed. */
-static int make_file(const struct image_spool *spool, struct error *error)
+/* Returns the descriptor for writing, or -1. All downloads share a second one, so that their number
+ * cannot exhaust the descriptors that the node keeps for its log. */
+static int make_file(struct image_spool *spool, struct error *error)
 {
     int fd = open(spool->path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 
     if (fd < 0) {
         (void)files_error("create", spool->path, error); /* Its status is in @error. */
+        return -1;
+    }
+    spool->download_fd = open(spool->path, O_RDONLY | O_CLOEXEC);
+    if (spool->download_fd < 0) {
+        (void)files_error("open", spool->path, error);
+        (void)close(fd); /* Nothing was written. */
+        return -1;
     }
     return fd;
 }
@@ -127,7 +166,7 @@ static enum status export_state(struct image_spools *spools, struct image_spool 
                                 struct error *error)
 {
     char cluster_id[IMAGE_CLUSTER_BYTES + 1];
-    struct image_making making = begin_making(spools);
+    struct image_making making = begin_making(spools, spool);
     struct image_export options = {.store = spools->options.store,
                                    .cluster_id = cluster_id,
                                    .on_progress = on_progress,
@@ -224,60 +263,13 @@ static enum status make_snapshot(struct image_spools *spools, struct image_spool
     return status;
 }
 
-struct fetching {
-    struct image_making making;
-    struct error error; /* Why it must stop. */
-};
-
-static bool must_stop(void *data)
-{
-    struct fetching *fetching = data;
-
-    return check_making(&fetching->making, &fetching->error) != STATUS_OK;
-}
-
-/* What comes from elsewhere is checked before anybody gets it. */
-static enum status check_fetched(struct image_spool *spool, struct error *error)
-{
-    enum status status = image_file_verify(spool->file, &spool->totals, NULL, NULL, error);
-
-    if (status == STATUS_OK) {
-        spool->facts = *image_file_facts(spool->file);
-    }
-    return status;
-}
-
-static enum status fetch(struct image_spools *spools, struct image_spool *spool,
-                         struct error *error)
-{
-    struct fetching fetching = {.making = begin_making(spools)};
-    enum status status;
-    int fd = make_file(spool, error);
-
-    if (fd < 0) {
-        return error->status;
-    }
-    CHECK(spools->options.fetch != NULL);
-    status =
-        spools->options.fetch(spools->options.data, spool->source, fd, must_stop, &fetching, error);
-    if (status != STATUS_OK && fetching.error.status != STATUS_OK) {
-        *error = fetching.error;
-        status = error->status;
-    }
-    if (status != STATUS_OK) {
-        (void)close(fd); /* The first failure is the one to tell. */
-        return status;
-    }
-    status = image_file_of(fd, spool->source, &spool->file, error);
-    return status == STATUS_OK ? check_fetched(spool, error) : status;
-}
-
 struct image_spool *image_spool_new(struct image_spools *spools,
                                     const struct image_spool_request *request)
 {
     struct image_spool *spool = memory_new_zeroed(1, sizeof *spool);
 
     spool->spools = spools;
+    spool->download_fd = -1;
     spool->path = make_path(spools);
     spool->is_for_member = request->is_for_member;
     memcpy(spool->source, request->source, sizeof spool->source);
@@ -289,26 +281,24 @@ enum status image_spool_make(struct image_spools *spools, struct image_spool *sp
                              struct error *error)
 {
     uint64_t started_ns = clock_ns();
-    bool is_fetched = spool->source[0] != '\0' && !spools->options.has_exports;
-    enum status status = is_fetched                    ? fetch(spools, spool, error)
-                         : spools->options.has_exports ? export_state(spools, spool, error)
-                                                       : make_snapshot(spools, spool, error);
+    enum status status = spools->options.has_exports ? export_state(spools, spool, error)
+                                                     : make_snapshot(spools, spool, error);
 
     image_spools_lock(spools);
     spools->statistics.exports++;
     spools->statistics.export_nanoseconds += clock_ns() - started_ns;
     spools->statistics.exported_bytes += spool->totals.file_bytes;
-    spools->statistics.failures += status == STATUS_OK ? 0 : 1;
+    spools->statistics.failures += status == STATUS_OK || status == STATUS_CANCELED ? 0 : 1;
     image_spools_unlock(spools);
     if (status != STATUS_OK) {
         image_spool_release_file(spool);
         return status;
     }
-    write_tag(spool);
+    image_write_tag(spool->facts.state.revision, spool->totals.digest, spool->tag);
     log_info("image",
-             "%s%s{path}%s revision=%" PRIu64 " index=%" PRIu64 " bytes=%" PRIu64
+             "exported%s{path}%s revision=%" PRIu64 " index=%" PRIu64 " bytes=%" PRIu64
              " duration_ms=%" PRIu64,
-             is_fetched ? "fetched" : "exported", spools->options.has_exports ? " file=" : "",
+             spools->options.has_exports ? " file=" : "",
              spools->options.has_exports ? spool->source : "", spool->facts.state.revision,
              spool->facts.state.applied_index, spool->totals.file_bytes,
              (clock_ns() - started_ns) / 1000000);

@@ -13,6 +13,7 @@ struct image_spool {
     struct link link; /* In spools->list, if is_listed; in spools->dead, if nobody has it. */
     struct image_spools *spools;
     struct image_file *file;
+    int download_fd; /* The same file without read-ahead, which state transfers need. Or -1. */
     char *path;
     char source[IMAGE_SOURCE_BYTES];
     char tag[IMAGE_TAG_BYTES];
@@ -73,6 +74,9 @@ void image_spools_unlock(struct image_spools *spools);
 /* Wait until woken, or until @ms by clock_ms() (UINT64_MAX: without end). With the lock held. */
 void image_spools_wait_until(struct image_spools *spools, uint64_t ms);
 
+/* Whether a member or a waiting request needs @spool, which is being made. With the lock held. */
+bool image_spool_is_awaited(const struct image_spool *spool);
+
 /* image_spool_files.c. Without the lock. */
 
 /* Create @path, and remove the files with @prefix that an earlier process left in it. */
@@ -90,14 +94,16 @@ void image_spool_release_file(struct image_spool *spool);
  */
 struct image_spool *image_spool_new(struct image_spools *spools,
                                     const struct image_spool_request *request);
-/* Export or fetch it. Releases @spool if it fails. */
+/* Write its file. Releases @spool if it fails. STATUS_CANCELED: nobody can use it any more. */
 MUST_USE enum status image_spool_make(struct image_spools *spools, struct image_spool *spool,
                                       struct error *error);
 
 struct image_making {
     struct image_spools *spools;
+    struct image_spool *spool; /* Its facts.state is set before the first advance. */
     struct pace pace;
     uint64_t reserve_bytes; /* For this file. */
+    uint64_t next_check_ms; /* Of whether anybody can still use it. */
 };
 
 /* @bytes more were read: wait for the rate. STATUS_CANCELED, STATUS_DISK_FULL: give up. */

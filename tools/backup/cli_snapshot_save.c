@@ -102,13 +102,19 @@ const struct cli_command cli_snapshot_save_commands[] = {
             "lost, the download resumes. The node first writes the snapshot to its own disk, so "
             "the first byte can take a while.\n"
             "\n"
+            "With --max-age, the node sends its newest full backup instead, if that has every "
+            "write older than TIME. This is much faster, and needs no disk space on the node. The "
+            "file can lack later writes, and can hold users who were erased later. If the node "
+            "has no such backup or cannot read it, a new snapshot is saved.\n"
+            "\n"
             "--timeout limits the time without progress, not the entire download. Default: no "
             "limit until the first byte while the node is alive, then 60s.\n"
             "\n"
             "Examples:\n"
             "  holdfast snapshot save backup.image\n"
+            "  holdfast snapshot save --max-age 36h backup.image   # for a nightly job\n"
             "  holdfast snapshot save --stale backup.image   # works without a leader\n",
-        .flags = CLI_READ_FLAGS,
+        .flags = CLI_READ_FLAGS | CLI_FLAG(MAX_AGE),
         .run = run_snapshot_save,
     },
     {.name = NULL},

@@ -22,6 +22,8 @@ const struct cli_flag_info cli_flags[N_CLI_FLAGS] = {
                    "read from one node's local state, which may be out of date"},
     [CLI_MIN_REVISION] = {"min-revision", 0, VALUE_REQUIRED, "N", SCOPE_LISTED,
                           "read from one node's local state once it has reached revision N"},
+    [CLI_MAX_AGE] = {"max-age", 0, VALUE_REQUIRED, "TIME", SCOPE_LISTED,
+                     "accept a full backup that lacks the writes of at most this time"},
     [CLI_TTL] = {"ttl", 0, VALUE_REQUIRED, "TIME", SCOPE_LISTED,
                  "time to live: 500ms, 30s, 5m, 2h, 7d"},
     [CLI_IF_MATCH] = {"if-match", 0, VALUE_REQUIRED, "N|*", SCOPE_LISTED,

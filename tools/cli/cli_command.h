@@ -121,6 +121,7 @@ enum cli_flag {
     CLI_START_OVER,
     CLI_FROM_STATE,
     CLI_FROM,
+    CLI_MAX_AGE,
     N_CLI_FLAGS
 };
 

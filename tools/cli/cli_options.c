@@ -157,6 +157,15 @@ static enum status set_time(enum cli_flag flag, const char *text, uint64_t most,
     return STATUS_OK;
 }
 
+/* Unlike other times, an age may be 0. */
+static enum status set_age(const char *text, uint64_t *ms, struct error *error)
+{
+    if (quantity_parse_duration(text, QUANTITY_SECOND, ms) == STATUS_OK && *ms == 0) {
+        return STATUS_OK;
+    }
+    return set_time(CLI_MAX_AGE, text, LIMIT_TTL_MS, ms, error);
+}
+
 static enum status add_text(struct cli_texts *texts, enum cli_flag flag, const char *text,
                             struct error *error)
 {
@@ -242,6 +251,8 @@ static enum status apply(struct cli_options *options, enum cli_flag flag, const 
         return set_time(flag, text, MAX_TIMEOUT_MS, &options->timeout_ms, error);
     case CLI_TTL:
         return set_time(flag, text, LIMIT_TTL_MS, &options->ttl_ms, error);
+    case CLI_MAX_AGE:
+        return set_age(text, &options->max_age_ms, error);
     case CLI_PAUSE:
         return set_time(flag, text, LIMIT_TTL_MS, &options->pause_ms, error);
     case CLI_METADATA:
@@ -449,6 +460,10 @@ static enum status check_together(const struct cli_options *options, struct erro
     if (cli_given(options, CLI_STALE) && cli_given(options, CLI_MIN_REVISION)) {
         return error_set(error, STATUS_INVALID,
                          "--stale and --min-revision cannot be used together");
+    }
+    if (cli_given(options, CLI_MAX_AGE) && cli_given(options, CLI_MIN_REVISION)) {
+        return error_set(error, STATUS_INVALID,
+                         "--max-age and --min-revision cannot be used together");
     }
     if (cli_given(options, CLI_LAST) &&
         (cli_given(options, CLI_ORDER) || cli_given(options, CLI_LIMIT) ||

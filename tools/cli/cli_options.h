@@ -30,6 +30,7 @@ struct cli_options {
     bool as_json;
     uint64_t timeout_ms;
     uint64_t ttl_ms; /* 0: none. */
+    uint64_t max_age_ms;
     uint64_t pause_ms;
     struct cli_texts endpoint_texts;
     struct cli_texts metadata;

@@ -1,6 +1,8 @@
 #include "tools/cli/cli_save.h"
 
+#include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "tools/client/cli_download.h"
 #include "tools/client/cli_progress.h"
@@ -27,11 +29,33 @@ static void on_retry(void *data, const char *why)
     progress_say(&receiver->progress, "retrying: %s", why);
 }
 
+static void on_fallback(void *data, const char *why)
+{
+    struct receiver *receiver = data;
+
+    progress_end(&receiver->progress);
+    cli_warn("%s; saving a new %s instead of a full backup", why, receiver->save->noun);
+    progress_begin(&receiver->progress, "receiving");
+}
+
 static enum status take(void *data, struct slice bytes, struct error *error)
 {
     const struct cli_save *save = ((const struct receiver *)data)->save;
 
     return save->take(save->data, bytes, error);
+}
+
+/* Returns the path without the parameter, for free(). */
+static char *add_max_age(struct client_request *request, uint64_t ms)
+{
+    struct buffer before = BUFFER_EMPTY;
+    char text[24];
+
+    buffer_append_slice(&before, buffer_slice(&request->path));
+    buffer_append_byte(&before, 0);
+    (void)snprintf(text, sizeof text, "%" PRIu64, ms); /* Fits. */
+    cli_add_query(request, "max_age_ms", text);
+    return (char *)before.data;
 }
 
 static enum cli_exit receive(struct cli *cli, struct client_request *request, struct cli_save *save)
@@ -48,9 +72,11 @@ static enum cli_exit receive(struct cli *cli, struct client_request *request, st
         .waits_while_alive = !cli_given(cli->options, CLI_TIMEOUT),
         .on_progress = on_received,
         .on_retry = on_retry,
+        .on_fallback = on_fallback,
         .data = &receiver,
         .subject = &request->subject,
     };
+    char *ordinary_path = NULL;
     enum cli_exit code;
 
     if (cli_given(cli->options, CLI_TIMEOUT)) {
@@ -58,12 +84,17 @@ static enum cli_exit receive(struct cli *cli, struct client_request *request, st
         download.standstill_ms = cli->options->timeout_ms;
     }
     cli_add_flags(cli, request);
+    if (cli_given(cli->options, CLI_MAX_AGE)) {
+        ordinary_path = add_max_age(request, cli->options->max_age_ms);
+        download.fallback_path = ordinary_path;
+    }
     buffer_append_byte(&request->path, 0);
     download.path = (const char *)request->path.data;
     progress_begin(&receiver.progress, "receiving");
     progress_say(&receiver.progress, "waiting for the node to write the %s", save->noun);
     code = download_run(&download, &cli->error);
     progress_end(&receiver.progress);
+    free(ordinary_path);
     save->bytes = download.bytes;
     return code;
 }

@@ -3,6 +3,9 @@
  *    other nodes mostly do not have the same bytes. A node that does not answer is skipped.
  * 3. A node that no longer has that ETag answers with everything, and the file starts over.
  *
+ * A full backup is resumed at its Content-Location, which every node serves. If it cannot be had,
+ * the download starts over at fallback_path.
+ *
  * What can go wrong: an error status ends the download, unless another attempt may cure it. So does
  * a standstill of standstill_ms. */
 #include "tools/client/cli_download.h"
@@ -28,12 +31,17 @@
 #define MAX_PAUSE_MS   5000
 #define LIVEZ_BYTES    4096
 #define TRIES_PER_NODE 2 /* Attempts that bring nothing before the next endpoint is asked. */
+#define BACKUP_TRIES   6 /* Failed attempts after which a status 503 ends the wait for a backup. */
+#define BACKUP_PREFIX  "/v1/archives/"
+#define PATH_BYTES     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_.:/"
 
 struct arrival {
     struct download *download;
     struct exchange_client *client;
     struct error *error;
     /* Of the whole download. */
+    const char *path;   /* Of the next request. */
+    char location[640]; /* The path of the full backup that the file holds a part of. */
     char etag[128]; /* With its quotes; of what the file holds. */
     uint64_t of;    /* Its length; 0: not known. */
     uint64_t progress_ms;
@@ -62,7 +70,19 @@ static bool continues(const struct arrival *arrival, const struct exchange_answe
            strcmp(etag, arrival->etag) == 0;
 }
 
-/* The answer to the current attempt has a body: what is to become of the file? */
+static void note_location(struct arrival *arrival, const struct exchange_answer *answer)
+{
+    char *location = arrival->location;
+
+    if (arrival->path == arrival->download->path && arrival->download->fallback_path != NULL &&
+        exchange_copy_field(answer, "Content-Location", location, sizeof arrival->location) &&
+        strncmp(location, BACKUP_PREFIX, strlen(BACKUP_PREFIX)) == 0 &&
+        strspn(location, PATH_BYTES) == strlen(location) && strstr(location, "/..") == NULL) {
+        arrival->path = location;
+    }
+}
+
+/* The body of this attempt begins: continue the file, or empty it. */
 static enum status begin_body(struct arrival *arrival, const struct exchange_answer *answer,
                               struct error *error)
 {
@@ -92,6 +112,7 @@ static enum status begin_body(struct arrival *arrival, const struct exchange_ans
     (void)exchange_copy_field(answer, "ETag", arrival->etag, sizeof arrival->etag);
     (void)exchange_copy_field(answer, "Content-Length", length, sizeof length);
     arrival->of = strtoull(length, NULL, 10);
+    note_location(arrival, answer);
     return STATUS_OK;
 }
 
@@ -200,7 +221,7 @@ static enum status attempt(struct arrival *arrival, const struct address *node)
     if (authorization != NULL) {
         fields[request.n_fields++] = (struct name_value){"Authorization", authorization};
     }
-    buffer_append_format(&url, "%s%s", address_format_url(node, node_url), download->path);
+    buffer_append_format(&url, "%s%s", address_format_url(node, node_url), arrival->path);
     buffer_append_byte(&url, 0);
     request.url = (const char *)url.data;
     arrival->node = node;
@@ -271,6 +292,34 @@ static bool is_in_vain(const struct arrival *arrival, uint64_t failing_since_ms)
            (download->bytes > 0 && now - arrival->progress_ms > download->standstill_ms);
 }
 
+/* Whether to stop asking for a full backup after this failure. A node of 0.7.0 refuses the request
+ * with 400. Otherwise the backup is gone, is damaged, or is on a node that is down. */
+static bool leaves_backup(const struct arrival *arrival, enum status status, unsigned in_vain,
+                          bool is_last)
+{
+    const struct download *download = arrival->download;
+    const unsigned answer = status == STATUS_OK ? arrival->answer.status : 0;
+
+    if (download->fallback_path == NULL || arrival->path == download->fallback_path ||
+        (download->take != NULL && download->bytes > 0)) {
+        return false;
+    }
+    return answer == 400 || answer == 404 || answer == 500 ||
+           (answer == 503 && in_vain > BACKUP_TRIES) ||
+           (is_last && arrival->path == arrival->location);
+}
+
+static void start_over(struct arrival *arrival)
+{
+    struct download *download = arrival->download;
+
+    download->on_fallback(download->data, arrival->error->text);
+    download->bytes = 0;
+    arrival->path = download->fallback_path;
+    arrival->of = 0;
+    arrival->progress_ms = clock_ms();
+}
+
 static enum cli_exit run(struct arrival *arrival)
 {
     const struct download *download = arrival->download;
@@ -284,6 +333,7 @@ static enum cli_exit run(struct arrival *arrival)
         const struct address *node = &endpoints->list[endpoint];
         enum status status = attempt(arrival, node);
         enum cli_exit code;
+        bool is_last;
 
         if (status == STATUS_OK && arrival->answer.status < 300) {
             return CLI_OK;
@@ -299,8 +349,15 @@ static enum cli_exit run(struct arrival *arrival)
         } else if (status == STATUS_CANCELED && download->bytes == 0 && refusal.text[0] != '\0') {
             *arrival->error = refusal; /* It says more than that nothing came. */
         }
-        if ((status == STATUS_OK && !retry_is_passing(arrival->answer.status)) ||
-            status == STATUS_CANCELED || is_in_vain(arrival, failing_since_ms)) {
+        is_last = (status == STATUS_OK && !retry_is_passing(arrival->answer.status)) ||
+                  status == STATUS_CANCELED || is_in_vain(arrival, failing_since_ms);
+        if (leaves_backup(arrival, status, in_vain, is_last)) {
+            start_over(arrival);
+            endpoint = status == STATUS_OK ? endpoint : (endpoint + 1) % endpoints->count;
+            in_vain = 0;
+            continue;
+        }
+        if (is_last) {
             return code;
         }
         if (download->on_retry != NULL) {
@@ -315,7 +372,8 @@ static enum cli_exit run(struct arrival *arrival)
 
 enum cli_exit download_run(struct download *download, struct error *error)
 {
-    struct arrival arrival = {.download = download, .progress_ms = clock_ms(), .error = error};
+    struct arrival arrival = {
+        .download = download, .path = download->path, .progress_ms = clock_ms(), .error = error};
     struct exchange_options options = options_for(download->endpoints);
     enum cli_exit code;
 

@@ -12,6 +12,8 @@
 struct download {
     const struct endpoints *endpoints;
     const char *path;       /* From the first slash, with the query. */
+    /* If @path may lead to a full backup: what to request when that cannot be had. Else NULL. */
+    const char *fallback_path;
     const char *file;       /* What it is written to, for messages. */
     int fd;                 /* Empty, for reading and writing; not used with: */
     /* Takes the bytes in their order, each once; NULL: fd does. What was taken cannot be taken
@@ -27,7 +29,9 @@ struct download {
     void (*on_progress)(void *data, uint64_t done, uint64_t of);
     /* An attempt failed, and there will be another. May be NULL. */
     void (*on_retry)(void *data, const char *why);
-    void *data; /* Of all three. */
+    /* The download starts over at fallback_path. Needed only with that. */
+    void (*on_fallback)(void *data, const char *why);
+    void *data; /* Of all callbacks. */
     const struct problem_subject *subject; /* For messages; may be NULL. */
     /* Filled in. */
     uint64_t bytes;

@@ -14,6 +14,7 @@
 #include "base/core/memory.h"
 #include "base/os/clock.h"
 #include "base/os/files.h"
+#include "base/os/log.h"
 #include "base/text/word_list.h"
 #include "storage/archive/backup/contents.h"
 #include "storage/archive/backup/repository_open.h"
@@ -221,25 +222,31 @@ static const char *find_url(void *data, size_t number)
     return number < archive->n ? archiver_url(archive->archivers[number]) : NULL;
 }
 
-static enum status open_contents(struct archive *archive, struct error *error)
+/* Releases up to 0.7.0 copied a full backup to this directory before its download. */
+static void remove_old_copies(const char *work_directory)
+{
+    char *directory = files_join(work_directory, "/contents");
+    struct error error;
+
+    if (files_remove_directory(directory, &error) != STATUS_OK) {
+        log_warn("archive", "could not remove old copies of full backups: %s", error.text);
+    }
+    free(directory);
+}
+
+static struct contents *open_contents(struct archive *archive)
 {
     const struct archiver_options *archiver = &archive->options.archiver;
-    char *directory = files_join(archive->options.work_directory, "/contents");
-    const struct contents_options options = {
+
+    return contents_open(&(struct contents_options){
         .store = archiver->store,
         .keys = archive->keys,
         .authority = archive->options.authority,
-        .directory = directory,
-        .reserve_bytes = archiver->reserve_bytes,
         .bytes_per_second =
             archiver->bytes_per_second == 0 ? LIMIT_TRANSFER_RATE : archiver->bytes_per_second,
         .data = archive,
         .find_url = find_url,
-    };
-    enum status status = contents_open(&options, &archive->contents, error);
-
-    free(directory);
-    return status;
+    });
 }
 
 enum status archive_open(const struct archive_options *options, struct archive **archive,
@@ -257,15 +264,14 @@ enum status archive_open(const struct archive_options *options, struct archive *
         status = files_error("create directory", options->work_directory, error);
     }
     if (status == STATUS_OK) {
+        remove_old_copies(options->work_directory);
         status = open_all(opened, error);
-    }
-    if (status == STATUS_OK) {
-        status = open_contents(opened, error);
     }
     if (status != STATUS_OK) {
         archive_close(opened);
         return status;
     }
+    opened->contents = open_contents(opened);
     opened->feeds = feeds_open(&(struct feeds_options){.store = options->archiver.store,
                                                        .journal = options->archiver.journal,
                                                        .keys = opened->keys,
@@ -332,7 +338,7 @@ struct feeds *archive_feeds(const struct archive *archive)
     return archive == NULL ? NULL : archive->feeds;
 }
 
-struct image_spools *archive_contents(const struct archive *archive)
+struct contents *archive_contents(const struct archive *archive)
 {
-    return contents_spools(archive->contents);
+    return archive->contents;
 }

@@ -5,8 +5,8 @@
 #include "base/core/buffer.h"
 #include "storage/archive/archiver/archiver.h"
 
+struct contents;
 struct feeds;
-struct image_spools;
 
 #define ARCHIVE_REPOSITORIES 8u
 /* In the list of repositories: the directory that a node has by itself, and no repository at all.
@@ -54,8 +54,8 @@ struct archiver *archive_at(const struct archive *archive, size_t i);
 size_t archive_statuses(const struct archive *archive,
                         struct archiver_status statuses[ARCHIVE_REPOSITORIES]);
 
-/* The images of fulls, by their contents_source() (contents.h). */
-struct image_spools *archive_contents(const struct archive *archive);
+/* For downloads of full backups (contents.h). */
+struct contents *archive_contents(const struct archive *archive);
 
 /* For state transfers (feed.h). Returns NULL if @archive is NULL. */
 struct feeds *archive_feeds(const struct archive *archive);

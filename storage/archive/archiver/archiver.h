@@ -136,6 +136,8 @@ struct archiver_status {
     char url[256];
     bool is_local;
     bool is_encrypted;
+    /* At the last check, the chain had this cluster's history, and its newest full was trusted. */
+    bool has_own_history;
     enum archiver_activity activity;
     char error[ERROR_MAX_TEXT]; /* Of the last failure, while it lasts; else "". */
     enum archiver_exposure exposure;

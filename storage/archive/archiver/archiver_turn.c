@@ -212,7 +212,15 @@ static enum status check_chain(struct archiver *archiver, bool is_asked, struct 
     if (status == STATUS_OK) {
         status = archiver_finish_job(archiver, error);
     }
-    return status == STATUS_OK ? archiver_check_end(archiver, error) : status;
+    if (status == STATUS_OK) {
+        status = archiver_check_end(archiver, error);
+    }
+    archiver_lock(archiver);
+    archiver->status.has_own_history = status == STATUS_OK &&
+                                       archiver->chain.history == CHAIN_OWN &&
+                                       !archiver->chain.distrusts_full;
+    archiver_unlock(archiver);
+    return status;
 }
 
 enum status archiver_take_turn(struct archiver *archiver, const struct archiver_turn *turn,

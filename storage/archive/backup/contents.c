@@ -1,356 +1,300 @@
-/* 1. A source names a full in a repository, or a URL of another node's API.
- * 2. The thread of the files reads it: segment by segment from the repository, or in parts over
- *    HTTP, each of them named by the tag that came with the first one.
- * 3. image_spool.c checks the whole, and gives it to all who wait for it.
- *
- * The rate is kept here, as neither side keeps one. */
+/* A download of a full backup waits for its turn, and then reads the backup from a repository or
+ * from another node (contents_relay.c). All downloads share one rate. */
 #include "storage/archive/backup/contents.h"
 
-#include <inttypes.h>
-#include <jansson.h>
-#include <stdio.h>
+#include <pthread.h>
 #include <stdlib.h>
-#include <time.h>
-#include <unistd.h>
 
 #include "base/core/check.h"
-#include "base/core/limits.h"
 #include "base/core/memory.h"
 #include "base/core/pace.h"
-#include "base/net/authority_file.h"
-#include "base/net/exchange.h"
-#include "base/net/node_token.h"
+#include "base/core/queue.h"
 #include "base/os/clock.h"
-#include "base/os/files.h"
+#include "base/os/log.h"
+#include "storage/archive/backup/contents_relay.h"
 #include "storage/archive/backup/full.h"
 #include "storage/archive/backup/repository_open.h"
 
-#define PART_BYTES  (8u << 20)
-#define CONNECT_MS  3000u
-#define STALL_S     3600u
-#define MAX_REST_MS 100u
-#define HTTP_PREFIX "http://"
-#define TAG_BYTES   128
-/* All nodes of the cluster answer to it, with a certificate of its authority. What --tls-cert names
- * is for clients. */
-#define NODE_NAME "node.holdfast.invalid"
+#define LONGEST_WAIT_MS 100u /* Before a download checks whether it was canceled. */
 
 struct contents {
     struct contents_options options;
-    struct image_spools *spools;
-};
-
-struct fetching {
-    const struct contents_options *options;
-    int fd;
+    pthread_mutex_t mutex; /* Guards what follows. */
+    pthread_cond_t changed;
+    unsigned refs;
+    unsigned n_reading;
+    struct queue waiting; /* For their turn. */
     struct pace pace;
-    bool (*is_canceled)(void *data);
-    void *cancel_data;
-    char authorization[sizeof "Bearer " + NODE_TOKEN_BYTES]; /* Empty: none. */
 };
 
-static enum status take(void *data, struct slice content, struct error *error)
+static void lock(struct contents *contents)
 {
-    struct fetching *fetching = data;
-    enum status status = files_write(fetching->fd, content, "an image", error);
+    CHECK(pthread_mutex_lock(&contents->mutex) == 0);
+}
 
-    pace_spend(&fetching->pace, content.size);
-    while (status == STATUS_OK) {
-        uint64_t rest_ms;
+static void unlock(struct contents *contents)
+{
+    CHECK(pthread_mutex_unlock(&contents->mutex) == 0);
+}
 
-        if (fetching->is_canceled(fetching->cancel_data)) { /* Also when the disk is low. */
-            return error_set(error, STATUS_CANCELED, "the download was canceled");
+static void unlock_and_wake(struct contents *contents)
+{
+    CHECK(pthread_cond_broadcast(&contents->changed) == 0);
+    unlock(contents);
+}
+
+static enum status canceled(struct error *error)
+{
+    return error_set(error, STATUS_CANCELED, "the download was canceled");
+}
+
+/* --- Turns and the rate --- */
+
+/* False: the download was canceled. */
+static bool await_turn(struct contents *contents, const struct image_receiver *receiver)
+{
+    struct link link = {0};
+    bool has_turn = false;
+
+    lock(contents);
+    queue_push(&contents->waiting, &link);
+    while (!has_turn && !receiver->is_canceled(receiver->data)) {
+        has_turn =
+            queue_first(&contents->waiting) == &link && contents->n_reading < LIMIT_BACKUP_READERS;
+        if (!has_turn) {
+            (void)clock_condition_wait_ms(&contents->changed, &contents->mutex, LONGEST_WAIT_MS);
         }
-        if (pace_allows(&fetching->pace, clock_ms())) {
-            break;
-        }
-        rest_ms = pace_wait_ms(&fetching->pace);
-        clock_sleep_ms(rest_ms < MAX_REST_MS ? rest_ms : MAX_REST_MS);
     }
-    return status;
+    queue_remove(&link);
+    contents->n_reading += has_turn ? 1 : 0;
+    unlock_and_wake(contents);
+    return has_turn;
+}
+
+static void end_turn(struct contents *contents)
+{
+    lock(contents);
+    contents->n_reading--;
+    unlock_and_wake(contents);
+}
+
+/* A receiver that passes the bytes on to another one, at the shared rate. */
+struct pacing {
+    struct contents *contents;
+    const struct image_receiver *receiver;
+};
+
+static bool is_paced_canceled(void *data)
+{
+    const struct pacing *pacing = data;
+
+    return pacing->receiver->is_canceled(pacing->receiver->data);
+}
+
+static struct image_range choose_paced(void *data, const struct image_label *label)
+{
+    const struct pacing *pacing = data;
+
+    return pacing->receiver->choose(pacing->receiver->data, label);
+}
+
+/* Each download waits for the debt of those before it, so that they take turns. */
+static enum status take_paced(void *data, struct slice bytes, struct error *error)
+{
+    const struct pacing *pacing = data;
+    struct pace *pace = &pacing->contents->pace;
+    uint64_t due_ms;
+
+    lock(pacing->contents);
+    due_ms = clock_ms();
+    due_ms += pace_allows(pace, due_ms) ? 0 : pace_wait_ms(pace);
+    pace_spend(pace, bytes.size);
+    unlock(pacing->contents);
+    for (uint64_t now_ms = clock_ms(); now_ms < due_ms; now_ms = clock_ms()) {
+        if (is_paced_canceled(data)) {
+            return canceled(error);
+        }
+        clock_sleep_ms(due_ms - now_ms < LONGEST_WAIT_MS ? due_ms - now_ms : LONGEST_WAIT_MS);
+    }
+    return pacing->receiver->take(pacing->receiver->data, bytes, error);
 }
 
 /* --- From a repository --- */
 
-static enum status read_full(struct fetching *fetching, struct repository *repository,
-                             const char *directory, struct error *error)
-{
+struct reading {
+    struct object_reading object;
+    const struct image_receiver *receiver;
+    const char *directory;
     struct manifest manifest;
-    enum status status = full_manifest(repository, directory, &manifest, error);
+    struct image_range rest;
+    uint64_t skipped_bytes;   /* Of the next block. */
+    struct buffer last_block; /* Of the backup. It is sent once its segment has been verified. */
+};
 
-    if (status == STATUS_OK) {
-        status = full_read(repository, directory, &manifest, fetching->options->keys, take,
-                           fetching, error);
-        manifest_close(&manifest);
-    }
-    return status;
-}
-
-static enum status fetch_from_repository(struct fetching *fetching, const char *source,
-                                         struct error *error)
+/* STATUS_END: the range is complete. */
+static enum status on_block(void *data, struct slice block, struct error *error)
 {
-    char *directory;
-    size_t number = strtoull(source, &directory, 10);
-    struct repository_options options = {
-        .url = fetching->options->find_url(fetching->options->data, number),
-        .data = fetching->cancel_data,
-        .is_canceled = fetching->is_canceled,
-    };
-    struct repository *repository;
+    struct reading *reading = data;
+    struct image_range *rest = &reading->rest;
     enum status status;
 
-    CHECK(*directory == ' ' && options.url != NULL); /* contents_source() wrote it. */
-    status = repository_open(&options, &repository, error);
-    if (status == STATUS_OK) {
-        status = read_full(fetching, repository, directory + 1, error);
-        repository_close(repository);
+    block = slice_from(block,
+                       reading->skipped_bytes < block.size ? reading->skipped_bytes : block.size);
+    reading->skipped_bytes = 0;
+    block.size = block.size < rest->end - rest->first ? block.size : rest->end - rest->first;
+    rest->first += block.size;
+    if (rest->first == reading->manifest.image_bytes) {
+        buffer_append_slice(&reading->last_block, block);
+        return STATUS_OK;
     }
-    return status;
+    status = reading->receiver->take(reading->receiver->data, block, error);
+    return status == STATUS_OK && rest->first == rest->end ? STATUS_END : status;
 }
 
-/* --- From another node --- */
-
-static enum status status_of_answer(unsigned status)
+/* Read one block, or all remaining segments if the next byte is the first of a segment. */
+static enum status read_more(struct reading *reading, struct error *error)
 {
-    switch (status) {
-    case 404:
-    case 412: /* What was begun is not there any more. */
-        return STATUS_NOT_FOUND;
-    case 503:
-        return STATUS_BUSY;
-    case 507:
-        return STATUS_DISK_FULL;
-    default:
-        return STATUS_IO;
-    }
-}
-
-/* It said no, and why. */
-static enum status refuse(const char *url, const struct exchange_answer *answer,
-                          struct error *error)
-{
-    json_t *problem = json_loadb((const char *)answer->body.data, answer->body.size, 0, NULL);
-    const char *detail = json_string_value(json_object_get(problem, "detail"));
-
-    (void)error_set(error, status_of_answer(answer->status), "%s returned HTTP status %u: %s", url,
-                    answer->status, detail == NULL ? "no reason given" : detail);
-    json_decref(problem); /* Accepts NULL. */
-    return error->status;
-}
-
-/* "bytes FIRST-LAST/SIZE" */
-static bool parse_size(struct slice value, uint64_t first, uint64_t *size)
-{
-    char text[96];
-    uint64_t begins;
-    uint64_t ends;
-
-    if (value.size >= sizeof text) {
-        return false;
-    }
-    memcpy(text, value.data, value.size);
-    text[value.size] = '\0';
-    return sscanf(text, "bytes %" SCNu64 "-%" SCNu64 "/%" SCNu64, &begins, &ends, size) == 3 &&
-           begins == first && ends >= begins && ends < *size;
-}
-
-/* The part from @first on; @size becomes that of the whole. */
-static enum status take_part(struct fetching *fetching, const char *url,
-                             const struct exchange_answer *answer, uint64_t first, uint64_t *size,
-                             char tag[TAG_BYTES], struct error *error)
-{
-    uint64_t whole;
-
-    if (answer->status != 206) {
-        return refuse(url, answer, error);
-    }
-    if (!parse_size(exchange_field(answer, "content-range"), first, &whole) ||
-        (first > 0 && whole != *size) || answer->body.size == 0 ||
-        answer->body.size > whole - first || !exchange_copy_field(answer, "etag", tag, TAG_BYTES)) {
-        return error_set(error, STATUS_IO, "%s did not send the requested range", url);
-    }
-    *size = whole;
-    return take(fetching, buffer_slice(&answer->body), error);
-}
-
-static enum status get_part(struct fetching *fetching, struct exchange_client *client,
-                            const char *url, uint64_t first, uint64_t *size, char tag[TAG_BYTES],
-                            uint64_t *taken, struct error *error)
-{
-    char range[64];
-    struct name_value fields[4] = {{"via", CONTENTS_VIA}, {"range", range}};
-    struct exchange_request request = {
-        .method = "GET", .url = url, .fields = fields, .n_fields = 2, .max_body = PART_BYTES};
-    struct exchange_answer answer = {.status = 0};
+    struct object_reading object = reading->object;
+    uint64_t offset = reading->rest.first;
+    const unsigned segment = manifest_find_segment(&reading->manifest, &offset);
+    char name[NAMES_BYTES];
     enum status status;
 
-    (void)snprintf(range, sizeof range, "bytes=%" PRIu64 "-%" PRIu64, first,
-                   first + PART_BYTES - 1); /* Fits. */
-    if (first != 0) {
-        fields[request.n_fields++] = (struct name_value){"if-match", tag};
+    if (offset == 0) {
+        return full_read_from(object.repository, reading->directory, &reading->manifest,
+                              object.keys, segment, on_block, reading, error);
     }
-    if (fetching->authorization[0] != '\0') {
-        fields[request.n_fields++] = (struct name_value){"authorization", fetching->authorization};
-    }
-    status = exchange_run(client, &request, &answer, error);
-    if (status == STATUS_OK) {
-        status = take_part(fetching, url, &answer, first, size, tag, error);
-    }
-    *taken = answer.body.size;
-    exchange_answer_close(&answer);
-    return status;
+    names_segment(reading->directory, segment, name);
+    object.name = name;
+    reading->skipped_bytes = offset % OBJECT_BLOCK_BYTES;
+    status = object_read_block(&object, offset / OBJECT_BLOCK_BYTES, error);
+    return status == STATUS_NOT_FOUND
+               ? error_prefix(error, "a segment of the full backup is missing")
+               : status;
 }
 
-static enum status get_parts(struct fetching *fetching, struct exchange_client *client,
-                             const char *url, struct error *error)
+static enum status read_range(struct reading *reading, struct error *error)
 {
-    char tag[TAG_BYTES] = "";
-    uint64_t size = 1; /* Until the first part tells. */
-    uint64_t offset = 0;
-    uint64_t taken;
+    const struct image_receiver *receiver = reading->receiver;
     enum status status = STATUS_OK;
 
-    while (status == STATUS_OK && offset < size) {
-        status = get_part(fetching, client, url, offset, &size, tag, &taken, error);
-        offset += taken;
+    while (status == STATUS_OK && reading->rest.first < reading->rest.end) {
+        const uint64_t before = reading->rest.first;
+
+        status = read_more(reading, error);
+        if (status == STATUS_OK && reading->rest.first == before) {
+            status = error_set(error, STATUS_CORRUPT, "\"%s\" is shorter than its manifest says",
+                               reading->directory);
+        }
     }
-    return status;
-}
-
-/* The other node fetches and verifies the whole backup before it answers. */
-static unsigned stall_s(const struct contents_options *options)
-{
-    uint64_t rate = options->bytes_per_second < LIMIT_TRANSFER_RATE ? options->bytes_per_second
-                                                                    : LIMIT_TRANSFER_RATE;
-    struct store_statistics store;
-
-    if (store_statistics(options->store, &store, NULL) != STATUS_OK) {
-        return STALL_S; /* The store's other users report the failure. */
+    if (status == STATUS_OK && reading->last_block.size > 0) {
+        status = receiver->take(receiver->data, buffer_slice(&reading->last_block), error);
     }
-    return STALL_S + (unsigned)(4 * store.used_bytes / rate);
+    return status == STATUS_END ? STATUS_OK : status;
 }
 
-static struct exchange_options options_of(const struct fetching *fetching)
+static enum status read_full(struct reading *reading, struct error *error)
 {
-    return (struct exchange_options){.connect_ms = CONNECT_MS,
-                                     .stall_s = stall_s(fetching->options),
-                                     .is_direct = true,
-                                     .is_canceled = fetching->is_canceled,
-                                     .data = fetching->cancel_data};
-}
+    struct manifest *manifest = &reading->manifest;
+    struct image_label label;
+    enum status status =
+        full_manifest(reading->object.repository, reading->directory, manifest, error);
 
-static enum status fetch_plain(struct fetching *fetching, const char *url, struct error *error)
-{
-    const struct exchange_options options = options_of(fetching);
-    struct exchange_client *client = exchange_open(&options);
-    enum status status = get_parts(fetching, client, url, error);
-
-    exchange_close(client);
-    return status;
-}
-
-/* @url is http://HOST:PORT/PATH. */
-static enum status fetch_secure(struct fetching *fetching, const char *url,
-                                const struct authority *authority, struct error *error)
-{
-    struct exchange_options options = options_of(fetching);
-    char *address = memory_copy_string(url + strlen(HTTP_PREFIX));
-    char *path = strchr(address, '/');
-    char *secure_url = files_join("https://" NODE_NAME, path);
-    char token[NODE_TOKEN_BYTES];
-    struct buffer ca = BUFFER_EMPTY;
-    struct exchange_client *client;
-    enum status status;
-
-    *path = '\0';
-    node_token_make(authority, token);
-    (void)snprintf(fetching->authorization, sizeof fetching->authorization, "Bearer %s",
-                   token); /* Fits. */
-    authority_write_public(authority, &ca);
-    options.ca = buffer_slice(&ca);
-    options.connect_to = address;
-    client = exchange_open(&options);
-    status = get_parts(fetching, client, secure_url, error);
-    if (status != STATUS_OK && status != STATUS_CANCELED) {
-        (void)error_prefix(error, "%s", address); /* Gives the status. */
-    }
-    exchange_close(client);
-    buffer_close(&ca);
-    free(secure_url);
-    free(address);
-    return status;
-}
-
-/* A node that has an authority does not talk to one that has none. */
-static enum status fetch_from_node(struct fetching *fetching, const char *url, struct error *error)
-{
-    struct authority_file *file = fetching->options->authority;
-    struct authority *authority = file == NULL ? NULL : authority_file_get(file);
-    enum status status = authority == NULL ? fetch_plain(fetching, url, error)
-                                           : fetch_secure(fetching, url, authority, error);
-
-    authority_release(authority);
-    return status;
-}
-
-/* --- Sources, and life --- */
-
-static enum status fetch(void *data, const char *source, int fd, bool (*is_canceled)(void *data),
-                         void *cancel_data, struct error *error)
-{
-    struct contents *contents = data;
-    struct fetching fetching = {
-        .options = &contents->options,
-        .fd = fd,
-        .pace = pace_of(contents->options.bytes_per_second, clock_ms()),
-        .is_canceled = is_canceled,
-        .cancel_data = cancel_data,
-    };
-
-    return strncmp(source, HTTP_PREFIX, strlen(HTTP_PREFIX)) == 0
-               ? fetch_from_node(&fetching, source, error)
-               : fetch_from_repository(&fetching, source, error);
-}
-
-void contents_source(size_t number, const char *directory, char source[IMAGE_SOURCE_BYTES])
-{
-    int size = snprintf(source, IMAGE_SOURCE_BYTES, "%zu %s", number, directory);
-
-    CHECK(size > 0 && size < IMAGE_SOURCE_BYTES);
-}
-
-void contents_source_of_node(const char *api_address, const char *id,
-                             char source[IMAGE_SOURCE_BYTES])
-{
-    int size = snprintf(source, IMAGE_SOURCE_BYTES, HTTP_PREFIX "%s/v1/archives/%s/content",
-                        api_address, id);
-
-    CHECK(size > 0 && size < IMAGE_SOURCE_BYTES);
-}
-
-enum status contents_open(const struct contents_options *options, struct contents **contents,
-                          struct error *error)
-{
-    struct contents *opened = memory_new_zeroed(1, sizeof *opened);
-    const struct image_spools_options spools = {
-        .store = options->store,
-        .directory = options->directory,
-        .reserve_bytes = options->reserve_bytes,
-        .bytes_per_second = options->bytes_per_second,
-        .data = opened,
-        .fetch = fetch,
-    };
-    enum status status;
-
-    opened->options = *options;
-    opened->options.directory = NULL; /* Only theirs. */
-    status = image_spools_open(&spools, &opened->spools, error);
     if (status != STATUS_OK) {
-        free(opened);
         return status;
     }
-    *contents = opened;
-    return STATUS_OK;
+    label.bytes = manifest->image_bytes;
+    label.revision = manifest->facts.state.revision;
+    image_write_tag(label.revision, manifest->digest, label.tag);
+    if (label.bytes == 0) {
+        status = error_set(error, STATUS_CORRUPT, "\"%s\" is empty", reading->directory);
+    } else {
+        reading->rest = reading->receiver->choose(reading->receiver->data, &label);
+        status = read_range(reading, error);
+    }
+    buffer_close(&reading->last_block);
+    manifest_close(manifest);
+    return status;
+}
+
+static enum status send_from_repository(const struct contents_options *options,
+                                        const struct contents_source *source,
+                                        const struct image_receiver *receiver, struct error *error)
+{
+    const struct repository_options opening = {
+        .url = options->find_url(options->data, source->repository),
+        .data = receiver->data,
+        .is_canceled = receiver->is_canceled,
+        .reads_gently = true,
+    };
+    struct reading reading = {.object = {.kind = OBJECT_SEGMENT,
+                                         .keys = options->keys,
+                                         .on_content = on_block,
+                                         .data = &reading},
+                              .receiver = receiver,
+                              .directory = source->directory};
+    enum status status;
+
+    CHECK(opening.url != NULL);
+    status = repository_open(&opening, &reading.object.repository, error);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = read_full(&reading, error);
+    if (status != STATUS_OK && status != STATUS_CANCELED) {
+        log_warn("archive", "could not read a full backup for a download repository=%s: %s",
+                 repository_url(reading.object.repository), error->text);
+    }
+    repository_close(reading.object.repository);
+    return status == STATUS_CORRUPT ? error_prefix(error, "the full backup is damaged") : status;
+}
+
+/* --- Downloads --- */
+
+/* If requests of other nodes waited for a turn, two nodes could wait for each other. */
+enum status contents_send(struct contents *contents, const struct contents_source *source,
+                          const struct image_receiver *receiver, struct error *error)
+{
+    struct pacing pacing = {contents, receiver};
+    const struct image_receiver paced = {&pacing, is_paced_canceled, choose_paced, take_paced};
+    enum status status;
+
+    if (!source->is_for_relay && !await_turn(contents, receiver)) {
+        return canceled(error);
+    }
+    status = source->api_address[0] == '\0'
+                 ? send_from_repository(&contents->options, source, &paced, error)
+                 : contents_relay(&contents->options, source, &paced, error);
+    if (!source->is_for_relay) {
+        end_turn(contents);
+    }
+    return status;
+}
+
+void contents_retain(struct contents *contents)
+{
+    lock(contents);
+    contents->refs++;
+    unlock(contents);
+}
+
+void contents_release(struct contents *contents)
+{
+    lock(contents);
+    contents->refs--;
+    unlock_and_wake(contents);
+}
+
+struct contents *contents_open(const struct contents_options *options)
+{
+    struct contents *contents = memory_new_zeroed(1, sizeof *contents);
+
+    contents->options = *options;
+    contents->pace = pace_of(options->bytes_per_second, clock_ms());
+    queue_init(&contents->waiting);
+    clock_condition_init(&contents->changed);
+    CHECK(pthread_mutex_init(&contents->mutex, NULL) == 0);
+    return contents;
 }
 
 void contents_close(struct contents *contents)
@@ -358,11 +302,12 @@ void contents_close(struct contents *contents)
     if (contents == NULL) {
         return;
     }
-    image_spools_close(contents->spools);
+    lock(contents);
+    while (contents->refs > 0) {
+        CHECK(pthread_cond_wait(&contents->changed, &contents->mutex) == 0);
+    }
+    unlock(contents);
+    CHECK(pthread_cond_destroy(&contents->changed) == 0);
+    CHECK(pthread_mutex_destroy(&contents->mutex) == 0);
     free(contents);
-}
-
-struct image_spools *contents_spools(struct contents *contents)
-{
-    return contents->spools;
 }

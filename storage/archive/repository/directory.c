@@ -496,7 +496,9 @@ static enum status read_object(struct repository *repository, const char *name, 
             status = STATUS_IO;
         }
     } else {
-        status = files_read(fd, offset, size, path, bytes, error);
+        status = repository->options.reads_gently
+                     ? files_read_gently(fd, offset, size, path, bytes, error)
+                     : files_read(fd, offset, size, path, bytes, error);
         if (status == STATUS_IO && errno == EIO) { /* A bad sector concerns only this object. */
             status =
                 error_set(error, STATUS_CORRUPT, "could not read \"%s\": %s", path, strerror(EIO));

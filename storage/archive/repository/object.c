@@ -507,8 +507,10 @@ static void close_reader(struct reader *reader)
 enum status object_read(const struct object_reading *reading, struct error *error)
 {
     bool is_last = reading->on_content == NULL;
-    struct reader reader =
-        open_reader(reading, is_last ? MAX_HEADER_BYTES : OBJECT_READ_BYTES, error);
+    /* Small reads let a rate that the caller keeps reach the disk evenly. */
+    const size_t read_bytes =
+        repository_reads_gently(reading->repository) ? FILES_GENTLE_BYTES : OBJECT_READ_BYTES;
+    struct reader reader = open_reader(reading, is_last ? MAX_HEADER_BYTES : read_bytes, error);
     enum status status = read_header(&reader);
 
     while (status == STATUS_OK && !is_last) {

@@ -50,6 +50,11 @@ bool repository_is_local(const struct repository *repository)
     return repository->is_local;
 }
 
+bool repository_reads_gently(const struct repository *repository)
+{
+    return repository->options.reads_gently && repository->path != NULL;
+}
+
 bool repository_is_full(const struct repository *repository)
 {
     return repository->is_full;

@@ -35,6 +35,7 @@ struct repository_options {
     /* For a command that runs as root: a new file or directory gets the owner of the directory that
      * contains it. Never for a node, which would give its backups away. */
     bool inherits_owner;
+    bool reads_gently; /* A directory is read with files_read_gently(). */
 };
 
 /* The URL, without what is secret in it, for messages and lists. */
@@ -43,6 +44,9 @@ const char *repository_url(const struct repository *repository);
 bool repository_is_local(const struct repository *repository);
 /* The directory that holds it; NULL: it is on a server. */
 const char *repository_path(const struct repository *repository);
+
+/* It is a directory that was opened with reads_gently. */
+bool repository_reads_gently(const struct repository *repository);
 
 /* Its last attempt to create an object failed with STATUS_DISK_FULL. */
 bool repository_is_full(const struct repository *repository);

@@ -259,7 +259,7 @@ static bool has_archived(void *data)
     return archived->id[0] != '\0';
 }
 
-/* An archive is on the disk of one node: the others get it from there, and keep it for a while. */
+/* An archive is on the disk of one node: the others relay it from there. */
 static void the_content_of_an_archive_comes_from_any_node(void **state)
 {
     struct fixture *f = *state;
@@ -289,9 +289,6 @@ static void the_content_of_an_archive_comes_from_any_node(void **state)
     expect(&f->answers[1], &other, 404, "GET", path, NULL, NULL);
     path[strlen(path) - strlen("/content") - 1] ^= 1;
     cluster_kill(&f->cluster, 0);
-    expect(&f->answers[1], &other, 200, "GET", path, NULL, NULL);
-    http_client_close(&other);
-    other = cluster_client(&f->cluster.nodes[2]); /* It had not asked for it. */
     expect(&f->answers[1], &other, 503, "GET", path, NULL, NULL);
     http_client_close(&other);
     http_client_close(&owner);

@@ -88,7 +88,10 @@ int api_teardown(void **state)
     api_free(f->last);
     fake_node_release(f->node);
     mailbox_drain(&f->thread.mailbox);
-    CHECK(f->thread.outstanding == 0);
+    for (struct patience patience = patience_start(); f->thread.outstanding > 0;) {
+        CHECK(patience_pause(&patience, 0)); /* The threads of downloads end. */
+        mailbox_drain(&f->thread.mailbox);
+    }
     polls_free(f->thread.polls);
     watches_free(f->thread.watches);
     issuer_origins_free(f->thread.issuer_origins);
@@ -128,7 +131,12 @@ static void take_source(struct reply *reply, struct response *response)
         return;
     }
     if (reply->request.method != METHOD_HEAD) {
-        CHECK(source->read(source, source->size, &reply->body) == BODY_END);
+        struct patience patience = patience_start();
+        enum body_progress progress;
+
+        while ((progress = source->read(source, source->size, &reply->body)) != BODY_END) {
+            CHECK(progress != BODY_FAILED && patience_is_left(&patience, 0));
+        }
     }
     source->close(source);
     response->source = NULL;

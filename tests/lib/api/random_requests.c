@@ -217,7 +217,8 @@ static const struct kind {
     {1, "POST", "/v1/cluster/time", "", "{'date':('2026-01-01'|'9999-12-31'|<value>)}"},
     {1, "POST", "/v1/(cluster/transfer|archives)", "", "(|{'to':'n<n>'})"},
     {2, "GET",
-     "/v1/(cluster|cluster/rates|requests?kind=(slow|audit)|snapshot|whoami|archives(|/<n>|/<n>/"
+     "/v1/(cluster|cluster/"
+     "rates|requests?kind=(slow|audit)|snapshot(|?max_age_ms=<n>)|whoami|archives(|/<n>|/<n>/"
      "content))",
      "", ""},
     {1, "GET", "/(livez|readyz|problems/busy|openapi.json|ui/|ui|)", "", ""},

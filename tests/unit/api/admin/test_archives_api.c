@@ -250,7 +250,6 @@ static void the_content_of_a_full_is_its_image(void **state)
     char tag[128];
     size_t size;
     struct image_facts facts;
-    struct image_spools_statistics statistics;
 
     (void)api_expect(f, "GET", path, "", NULL, 200, NULL);
     assert_string_equal(f->last->content_type, "application/octet-stream");
@@ -266,8 +265,6 @@ static void the_content_of_a_full_is_its_image(void **state)
     assert_int_equal(f->last->body.size, 8);
     (void)api_call(f, "HEAD", path, "", NULL);
     assert_int_equal(f->last->length, size);
-    image_spools_statistics(archive_contents(f->node->archive), &statistics);
-    assert_int_equal(statistics.exports, 1);
 
     /* A tag that is not its own is not answered with another image. */
     (void)snprintf(headers, sizeof headers, "If-Match: \"1-00000000000000000000000000000000\"\r\n");
@@ -293,6 +290,21 @@ static void content_that_is_not_there_is_told(void **state)
     assert_non_null(strstr(reply_body(f->last), "a segment of the full backup is missing"));
     api_refuses(f, "GET", PATH "/0-1-2/content", "", NULL, "not-found", NULL);
     api_refuses(f, "GET", PATH "/0-1-2/content?x=1", "", NULL, "invalid-field", "x");
+    free(path);
+}
+
+/* Every block is intact, so only the end of the segment shows the damage. */
+static void the_last_bytes_are_sent_only_if_the_segment_is_intact(void **state)
+{
+    struct api_fixture *f = *state;
+    char *path = path_of_first(f, "/content");
+    char command[300];
+
+    (void)snprintf(command, sizeof command,
+                   "find '%s' -name 'seg-*' -exec truncate --size=+1 {} +", directory);
+    assert_int_equal(system(command), 0);
+    api_refuses(f, "GET", path, "", NULL, "internal", NULL);
+    assert_non_null(strstr(reply_body(f->last), "the full backup is damaged"));
     free(path);
 }
 
@@ -514,6 +526,7 @@ int main(void)
         TEST(repositories_and_fulls_are_listed),
         TEST(the_content_of_a_full_is_its_image),
         TEST(content_that_is_not_there_is_told),
+        TEST(the_last_bytes_are_sent_only_if_the_segment_is_intact),
         TEST(another_node_is_asked_once),
         TEST(a_relative_directory_can_be_the_local_archive),
         TEST(an_archive_can_be_asked_for),

@@ -342,6 +342,26 @@ static void a_full_disk_makes_a_gap_and_no_more(void **state)
     assert_int_equal(end, STATUS_NOT_FOUND);
 }
 
+static uint64_t count_the_rest(void *data, uint64_t free_bytes)
+{
+    (void)data;
+    return UINT64_MAX - free_bytes;
+}
+
+static void temporary_files_make_no_gap(void **state)
+{
+    struct fixture *f = *state;
+
+    f->options.reserve_bytes = UINT64_MAX;
+    f->options.temporary.count = count_the_rest;
+    f->options.file_bytes = 1;
+    reopen(f);
+    append_entries(f, 1, 10);
+    journal_sync(f->journal);
+    assert_int_equal(gap_count(f), 0);
+    check_reads(f, 0, 10);
+}
+
 static void a_low_disk_keeps_the_newest_steps(void **state)
 {
     struct fixture *f = *state;
@@ -553,6 +573,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_is_archived_leaves_within_a_day, setup, teardown),
         cmocka_unit_test_setup_teardown(the_oldest_goes_if_all_is_too_large, setup, teardown),
         cmocka_unit_test_setup_teardown(a_full_disk_makes_a_gap_and_no_more, setup, teardown),
+        cmocka_unit_test_setup_teardown(temporary_files_make_no_gap, setup, teardown),
         cmocka_unit_test_setup_teardown(a_low_disk_keeps_the_newest_steps, setup, teardown),
         cmocka_unit_test_setup_teardown(what_was_cut_off_by_a_crash_ends_at_its_last_whole_step,
                                         setup, teardown),

@@ -324,6 +324,98 @@ static void nodes_without_a_leader_are_asked_for_a_while_only(void **state)
     assert_true(f->retries > 0);
 }
 
+/* --- A full backup in place of a snapshot --- */
+
+#define LOCATION "Content-Location: /v1/archives/n1:0-7-ab/content\r\n"
+
+static void on_fallback(void *data, const char *why)
+{
+    struct fixture *f = data;
+
+    assert_true(why[0] != '\0');
+    f->retries++;
+}
+
+static void accept_backup(struct fixture *f)
+{
+    f->download.path = "/v1/snapshot?max_age_ms=5";
+    f->download.fallback_path = "/v1/snapshot";
+    f->download.on_fallback = on_fallback;
+    f->download.data = f;
+}
+
+static void a_backup_is_resumed_at_its_location_after_five_refusals(void **state)
+{
+    static const struct stub_step script[] = {
+        {STUB_CUT, 200, TAG_A LOCATION, "012345678"},
+        {STUB_ANSWER, 503, NULL, "{}"},
+        {STUB_ANSWER, 503, NULL, "{}"},
+        {STUB_ANSWER, 503, NULL, "{}"},
+        {STUB_ANSWER, 503, NULL, "{}"},
+        {STUB_ANSWER, 503, NULL, "{}"},
+        {STUB_ANSWER, 206, TAG_A "Content-Range: bytes 9-9/10\r\n", "9"},
+        STUB_LAST};
+    struct fixture *f = *state;
+
+    accept_backup(f);
+    serve(f, script);
+    stopped_clock_begin(0);
+    assert_int_equal(run(f), CLI_OK);
+    stopped_clock_end();
+    assert_file(f, "0123456789");
+    assert_asked(f, 0, 6, "GET /v1/archives/n1:0-7-ab/content ", true);
+    assert_int_equal(f->retries, 0);
+}
+
+static void six_refusals_end_the_wait_for_a_backup(void **state)
+{
+    static const struct stub_step script[] = {{STUB_CUT, 200, TAG_A LOCATION, "012345678"},
+                                              {STUB_ANSWER, 503, NULL, "{}"},
+                                              {STUB_ANSWER, 503, NULL, "{}"},
+                                              {STUB_ANSWER, 503, NULL, "{}"},
+                                              {STUB_ANSWER, 503, NULL, "{}"},
+                                              {STUB_ANSWER, 503, NULL, "{}"},
+                                              {STUB_ANSWER, 503, NULL, "{}"},
+                                              {STUB_ANSWER, 200, TAG_B, "new"},
+                                              STUB_LAST};
+    struct fixture *f = *state;
+
+    accept_backup(f);
+    serve(f, script);
+    stopped_clock_begin(0);
+    assert_int_equal(run(f), CLI_OK);
+    stopped_clock_end();
+    assert_file(f, "new");
+    assert_asked(f, 0, 7, "GET /v1/snapshot ", true);
+    assert_asked(f, 0, 7, "Range:", false);
+    assert_int_equal(f->retries, 1);
+}
+
+static void the_snapshot_is_tried_only_once(void **state)
+{
+    static const struct stub_step script[] = {{STUB_ANSWER, 500, NULL, "{}"}, STUB_LAST};
+    struct fixture *f = *state;
+
+    accept_backup(f);
+    serve(f, script);
+    assert_int_equal(run(f), CLI_FAILURE);
+    assert_int_equal(f->download.attempts, 2);
+}
+
+static void a_location_outside_the_archives_is_ignored(void **state)
+{
+    static const struct stub_step script[] = {
+        {STUB_CUT, 200, TAG_A "Content-Location: /v1/archives/../tokens\r\n", "012345678"},
+        {STUB_ANSWER, 206, TAG_A "Content-Range: bytes 9-9/10\r\n", "9"},
+        STUB_LAST};
+    struct fixture *f = *state;
+
+    accept_backup(f);
+    serve(f, script);
+    assert_int_equal(run(f), CLI_OK);
+    assert_asked(f, 0, 1, "GET /v1/snapshot?max_age_ms=5 ", true);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -340,6 +432,12 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_stream_gets_each_byte_once, setup, teardown),
         cmocka_unit_test_setup_teardown(a_stream_cannot_begin_again, setup, teardown),
         cmocka_unit_test_setup_teardown(nodes_without_a_leader_are_asked_for_a_while_only, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(a_backup_is_resumed_at_its_location_after_five_refusals,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(six_refusals_end_the_wait_for_a_backup, setup, teardown),
+        cmocka_unit_test_setup_teardown(the_snapshot_is_tried_only_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_location_outside_the_archives_is_ignored, setup,
                                         teardown),
     };
 

@@ -520,6 +520,39 @@ static void old_backups_make_room_for_the_next(void **state)
     assert_int_not_equal(access(oldest, F_OK), 0);
 }
 
+static uint64_t count_much(void *data, uint64_t bytes)
+{
+    (void)data;
+    (void)bytes;
+    return 1ull << 40;
+}
+
+static void a_job_waits_for_the_space_of_temporary_files(void **state)
+{
+    struct archive_fixture *f = *state;
+    struct archiver_status status;
+    uint64_t number;
+
+    f->options.reserve_bytes = 8u << 20;
+    f->options.temporary.count = count_much;
+    begin_chain(f);
+    (void)archive_fixture_ask(f);
+    free_bytes = f->options.reserve_bytes / 2;
+    write_and_await(f);
+    number = archiver_ask(f->archiver);
+    write_and_await(f);
+    status = status_of(f->archiver);
+    assert_int_equal(status.fulls, 2);
+    assert_int_equal(status.failures, 0);
+    assert_int_equal(status.forecast.node_missing_bytes, 0);
+
+    free_bytes = 0;
+    archive_fixture_await_asked(f->archiver, number);
+    status = status_of(f->archiver);
+    assert_int_equal(status.made_fulls, 3);
+    assert_int_equal(status.failures, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -540,6 +573,7 @@ int main(void)
         TEST(a_failed_upload_leaves_no_segments_in_a_shared_directory),
         TEST(missing_space_is_forecast_and_stops_only_the_full_backup),
         TEST(old_backups_make_room_for_the_next),
+        TEST(a_job_waits_for_the_space_of_temporary_files),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
