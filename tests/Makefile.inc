@@ -313,9 +313,12 @@ faults_scripts = \
 	tests/faults/platform/test_regions_without_tls \
 	tests/faults/platform/test_clocks \
 	tests/faults/platform/test_cold_upgrade \
+	tests/faults/platform/test_downloads \
 	tests/faults/platform/test_first_starts \
 	tests/faults/platform/test_forks \
 	tests/faults/platform/test_offline_damage \
+	tests/faults/platform/test_pulls \
+	tests/faults/platform/test_pulls_on_low_disk \
 	tests/faults/platform/test_repair \
 	tests/faults/platform/test_repair_upgrade \
 	tests/faults/platform/test_replace \
@@ -330,6 +333,7 @@ interop_programs = \
 tests_interop_test_pgbouncer_SOURCES = \
 	tests/interop/test_pgbouncer.c tests/lib/archive/mirror_rows_state.c
 interop_scripts = \
+	tests/interop/test_balanced_pulls \
 	tests/interop/test_bench_answers \
 	tests/interop/test_bench_compare \
 	tests/interop/test_bench_empty_loads.py \

@@ -154,6 +154,15 @@ def spoil_page(directory, text, state="state"):
             flip(path, page + struct.unpack_from("<H", _read(path, page), _HEADER)[0] + 3, 4)
 
 
+def exchange_records(directory, text):
+    """Exchange the first two records of the page that has `text`. All checksums stay valid."""
+    path = directory / "state/data.mdb"
+    for page in used_pages(path):
+        if text in (data := _read(path, page)):
+            first, second = data[_HEADER : _HEADER + 2], data[_HEADER + 2 : _HEADER + 4]
+            _write(path, page + _HEADER, second + first)
+
+
 def spoil_part(directory, part):
     """Damage the "state" or the "log" so that a start finds it. Returns the file."""
     if part == "state":
