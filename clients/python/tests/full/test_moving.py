@@ -43,6 +43,7 @@ def test_an_interrupted_copy_continues(cluster, hf, source, monkeypatch, capsys)
     # More than the default limits for results and namespaces. A batch has one time.
     source.batch([PutOp(("users", "ada"), f"{i}", {"text": f"Grüße {i}"}) for i in range(30)])
     source.batch([PutOp(("users", "ada", f"{i}"), "a/b", {"l": [i, None]}) for i in range(100)])
+    source.put(("users",), "count", {"n": 1})  # It belongs to no user.
     for key in "bca":
         source.put(("shared",), key, {"key": key})
     target = HoldfastStore(hf)
@@ -52,21 +53,21 @@ def test_an_interrupted_copy_continues(cluster, hf, source, monkeypatch, capsys)
         monkeypatch.setenv("HOLDFAST_ENDPOINTS", relay.endpoint)
         with pytest.raises(HoldfastError):
             run_program("__main__")
-    assert len(content_of(target)) == 33
+    assert len(content_of(target)) == 34
 
     monkeypatch.setenv("HOLDFAST_ENDPOINTS", cluster.endpoints[0])
     copy = run_program("__main__")["copy"]
-    assert capsys.readouterr().out == "133 memories\n"
+    assert capsys.readouterr().out == "134 memories\n"
     original = content_of(source)
     assert content_of(target) == original
     times = [target.get(("shared",), key).updated_at for key in "bca"]
     assert times == sorted(times)
 
     source.conn.execute("TRUNCATE store")
-    assert copy(target, source) == 133
+    assert copy(target, source) == 134
     assert content_of(source) == original
     erase(hf, "ada")
-    assert len(content_of(target)) == 3
+    assert len(content_of(target)) == 4
 
 
 def test_a_second_run_embeds_only_changes_and_a_full_result_is_an_error(hf):

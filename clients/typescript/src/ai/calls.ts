@@ -9,8 +9,11 @@ export type ToolPart = Extract<Part, { toolCallId: string }>
 const INTERRUPTED = 'The answer ended before this call returned a result. The tool may or may not have run.'
 const UNDECIDED = 'The user continued without approving this call.'
 
+/** An import can store the parts of AI SDK 4, or those of a model's message. */
+export const lacksState = (call: ToolPart): boolean => typeof call.state !== 'string'
+
 export const isFinished = (call: ToolPart): boolean =>
-  call.state.startsWith('output-') && !(call.state === 'output-available' && call.preliminary)
+  !lacksState(call) && call.state.startsWith('output-') && !(call.state === 'output-available' && call.preliminary)
 
 /** From version 7, the SDK can approve a call without asking the user. */
 export const isAutomatic = (approval: object): boolean => 'isAutomatic' in approval && approval.isAutomatic === true

@@ -170,6 +170,19 @@ test('chats move from PostgreSQL', async (t) => {
     }
   })
 
+  await t.test('a column of the type json moves with NUL characters, half an emoji and line breaks', async () => {
+    const parts = String.raw`[{"type": "text",${'\r\n'} "text": "a\u0000b\ud83d"}]`
+    await run('createdb loose')
+    const loose = new pg.Pool({ connectionString: postgres.url.replace('/postgres?', '/loose?') })
+    await loose.query(printed('CREATE TABLE chats').replaceAll('jsonb', 'json'))
+    await loose.query("INSERT INTO chats VALUES ('c', 'ann', NULL, now())")
+    await loose.query("INSERT INTO messages VALUES ('c', 1, 'm', 'user', $1, '{}', now())", [parts])
+    await loose.end()
+    await run(MOVE.replace(' app ', ' loose ').replace('import chats', 'import loose'))
+    const [{ data }] = await cluster.client({ namespace: 'loose' }).sessions.events('c').toArray()
+    assert.deepEqual(data, { id: 'm', role: 'user', parts: JSON.parse(parts), metadata: {} })
+  })
+
   await t.test("the lazy route moves a chat with its owner's next question", async (t) => {
     process.env.HOLDFAST_NAMESPACE = 'default'
     const hf = cluster.client()
@@ -225,6 +238,21 @@ for (const data of [
     assert.equal(attempt, 1)
     await new HoldfastChats(app.connection).delete(app.id)
     assert.equal(await app.hf.sessions.get(app.id), undefined)
+  })
+}
+
+for (const part of [
+  { type: 'tool-invocation', toolInvocation: { state: 'result', toolCallId: 'c', toolName: 'f', args: {}, result: 1 } },
+  { type: 'tool-call', toolCallId: 'c', toolName: 'f', input: {} },
+]) {
+  test(`a chat with a part ${part.type} loads, and the error of its answer names the event`, async (t) => {
+    const messages = [QUESTION, { id: 'a', role: 'assistant', parts: [part] }]
+    const app = await appWith(t, ...messages)
+    assert.deepEqual(plain((await app.open()).messages), messages)
+    await app.open(['More'])
+    const { attempt, error } = await app.task(1)
+    assert.match(error.message, new RegExp(`^event 2 of the session "${app.id}" has a tool part without a "state"`))
+    assert.equal(attempt, 1)
   })
 }
 
