@@ -17,6 +17,7 @@
 /* A member that was heard from longer ago is not healthy, whatever its disk is like. */
 #define HEARD_LIMIT_MS 1000
 #define AGAIN_MS       200 /* With --wait. */
+#define LAST_TRY_MS    2000 /* A node that had less time to respond is not blamed. */
 
 static const char *text_of(const json_t *object, const char *name)
 {
@@ -578,23 +579,39 @@ static bool is_well(const json_t *cluster)
     return text_of(cluster, "leader")[0] != '\0' && !is_unready(cluster);
 }
 
-/* The cluster as a node sees it; with --wait, once all is well or the time is over. */
+static enum cli_exit request_cluster(struct cli *cli, json_t **cluster, struct buffer *bytes)
+{
+    struct client_request request = {.method = "GET"};
+
+    buffer_append_string(&request.path, "/v1/cluster");
+    return cli_send_for_json(cli, &request, cluster, bytes);
+}
+
+/* Get a node's view of the cluster. With --wait, repeat that until all is well or the time is over.
+ * If the time limit cuts the last request short, the previous view is the result. */
 static enum cli_exit get_cluster(struct cli *cli, json_t **cluster, struct buffer *bytes)
 {
-    for (;;) {
-        struct client_request request = {.method = "GET"};
-        enum cli_exit code;
+    enum cli_exit code = request_cluster(cli, cluster, bytes);
 
-        buffer_append_string(&request.path, "/v1/cluster");
-        code = cli_send_for_json(cli, &request, cluster, bytes);
-        if (code != CLI_OK || !cli_given(cli->options, CLI_WAIT) || is_well(*cluster) ||
-            !client_has_time(cli->client)) {
-            return code;
+    while (code == CLI_OK && cli_given(cli->options, CLI_WAIT) && !is_well(*cluster) &&
+           client_has_time(cli->client)) {
+        struct buffer newer_bytes = BUFFER_EMPTY;
+        json_t *newer = NULL;
+        uint64_t began_ms;
+
+        clock_sleep_ms(AGAIN_MS);
+        began_ms = clock_ms();
+        code = request_cluster(cli, &newer, &newer_bytes);
+        if (code == CLI_UNAVAILABLE && clock_ms() - began_ms < LAST_TRY_MS) {
+            buffer_close(&newer_bytes);
+            return CLI_OK;
         }
         json_decref(*cluster);
         buffer_close(bytes);
-        clock_sleep_ms(AGAIN_MS);
+        *cluster = newer;
+        *bytes = newer_bytes;
     }
+    return code;
 }
 
 static enum cli_exit run_status(struct cli *cli)

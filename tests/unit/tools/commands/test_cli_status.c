@@ -170,6 +170,38 @@ static void status_waits_until_all_is_well(void **state)
     assert_int_equal(stub_server_count(server), 4);
 }
 
+/* The node reports a dead member once, and then fails until @timeout has passed. */
+static void wait_for_failing_node(struct cli_fixture *f, const char *timeout)
+{
+    static const struct stub_step script[] = {
+        {STUB_ANSWER, 200, JSON,
+         "{\"leader\":\"n1\",\"members\":[{\"name\":\"n7\",\"healthy\":false}]}"},
+        {STUB_CLOSE, 0, NULL, NULL},
+        STUB_LAST};
+
+    (void)cli_serve(f, script);
+    stopped_clock_begin(0);
+    assert_int_equal(cli_call(f, "status", "--wait", "-t", timeout, NULL), CLI_UNAVAILABLE);
+    stopped_clock_end();
+}
+
+static void status_keeps_the_table_if_the_last_request_is_cut_short(void **state)
+{
+    struct cli_fixture *f = *state;
+
+    wait_for_failing_node(f, "2199ms");
+    assert_non_null(strstr(cli_output(f), "n7"));
+    assert_null(strstr(f->cli.error.text, "does not respond"));
+}
+
+static void status_blames_a_node_that_had_two_seconds_to_respond(void **state)
+{
+    struct cli_fixture *f = *state;
+
+    wait_for_failing_node(f, "3s");
+    assert_non_null(strstr(f->cli.error.text, "does not respond"));
+}
+
 static void status_says_why_a_member_is_not_healthy(void **state)
 {
     static const struct stub_step script[] = {
@@ -480,6 +512,8 @@ int main(void)
         TEST(status_of_all_asks_endpoints_and_members),
         TEST(ping_asks_each_endpoint_once),
         TEST(status_waits_until_all_is_well),
+        TEST(status_keeps_the_table_if_the_last_request_is_cut_short),
+        TEST(status_blames_a_node_that_had_two_seconds_to_respond),
         TEST(status_says_why_a_member_is_not_healthy),
         TEST(status_shows_the_warnings_of_the_node_once),
         TEST(a_warning_about_the_api_hides_none_about_voters),
