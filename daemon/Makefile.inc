@@ -3,14 +3,14 @@
 sbin_PROGRAMS = holdfastd
 EXTRA_DIST += daemon/README.md daemon/sentry/README.md
 
-# Also tested by themselves: no library has them.
+# The command line reads the settings too. These parts are also tested by themselves.
 SETTINGS = \
-	daemon/config_file.c daemon/config_file.h \
-	daemon/config_text.c daemon/config_text.h \
-	daemon/config_value.c daemon/config_value.h \
-	daemon/options.c daemon/options.h \
-	daemon/sentry/dsn.c daemon/sentry/dsn.h \
-	daemon/setting.c daemon/setting.h
+	daemon/settings/config_file.c daemon/settings/config_file.h \
+	daemon/settings/config_text.c daemon/settings/config_text.h \
+	daemon/settings/config_value.c daemon/settings/config_value.h \
+	daemon/settings/options.c daemon/settings/options.h \
+	daemon/settings/dsn.c daemon/settings/dsn.h \
+	daemon/settings/setting.c daemon/settings/setting.h
 SENTRY_PARTS = \
 	daemon/sentry/backlog.c daemon/sentry/backlog.h \
 	daemon/sentry/crash.c daemon/sentry/crash.h \
@@ -29,11 +29,11 @@ holdfastd_SOURCES = \
 	daemon/encryption.c daemon/encryption.h \
 	daemon/join.c daemon/join.h \
 	daemon/main.c \
-	daemon/options_help.c \
 	daemon/resources.c daemon/resources.h \
 	daemon/restart.c daemon/restart.h \
 	daemon/sentry/sender.c daemon/sentry/sender.h \
 	daemon/sentry/sentry.c daemon/sentry/sentry.h \
+	daemon/settings/options_help.c \
 	daemon/signals.c daemon/signals.h \
 	daemon/start.c daemon/start.h \
 	daemon/supervisor.c daemon/supervisor.h \

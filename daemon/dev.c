@@ -25,7 +25,7 @@
 #include "base/os/files.h"
 #include "daemon/dev_directory.h"
 #include "daemon/dev_sockets.h"
-#include "daemon/setting.h"
+#include "daemon/settings/setting.h"
 #include "daemon/supervisor.h"
 
 #define PROBE_INTERVAL_MS 5

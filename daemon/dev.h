@@ -6,7 +6,7 @@
 #ifndef HOLDFAST_DAEMON_DEV_H
 #define HOLDFAST_DAEMON_DEV_H
 
-#include "daemon/options.h"
+#include "daemon/settings/options.h"
 
 /* Start the node, print its URL when it is ready, and return when it has ended and its directory
  * is removed. *@exit_status is the node's. An error: it could not be started, or was killed. */

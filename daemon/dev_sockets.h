@@ -5,7 +5,7 @@
 #include <sys/un.h>
 
 #include "base/net/address.h"
-#include "daemon/options.h"
+#include "daemon/settings/options.h"
 
 /* A socket that is bound, but does not listen. The node can bind the same port, and the kernel
  * assigns it to nobody else, even while the node restarts. */

@@ -3,7 +3,7 @@
 #ifndef HOLDFAST_DAEMON_ENCRYPTION_H
 #define HOLDFAST_DAEMON_ENCRYPTION_H
 
-#include "daemon/options.h"
+#include "daemon/settings/options.h"
 #include "raft/model/identity.h"
 
 /* Sets authority to where that file is or will be, and makes_authority; takes away an invitation

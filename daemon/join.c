@@ -417,7 +417,7 @@ static void find_members(struct join *join)
 /* --- The same cluster? --- */
 
 enum answer {
-    ANSWER_NONE,  /* Not reached, or in no cluster yet. */
+    ANSWER_NONE,  /* Not reached, in no cluster yet, or in another one that has no leader. */
     ANSWER_OWN,   /* That is this node. */
     ANSWER_SAME,  /* Another member of its cluster. */
     ANSWER_OTHER, /* A member of another cluster. */
@@ -441,9 +441,10 @@ static enum answer ask_cluster(struct join *join, const struct address *member, 
     }
     copy_member(view, "cluster_id", other, IDENTITY_CLUSTER_BYTES + 1);
     if (answer.status == 401) {
-        found = ANSWER_SAME; /* Closed: its nodes know each other by their keys. */
+        found = ANSWER_SAME; /* The nodes of a closed cluster verify each other's keys. */
     } else if (other[0] != '\0' && strcmp(other, own) != 0) {
-        found = ANSWER_OTHER;
+        /* Without a leader, it may be a node that missed a restore of this cluster. */
+        found = json_is_string(json_object_get(view, "leader")) ? ANSWER_OTHER : ANSWER_NONE;
     } else if (other[0] != '\0') {
         const char *name = json_string_value(json_object_get(view, "name"));
 
@@ -460,8 +461,9 @@ static void refuse_directory(struct join *join, const char *own, const char *oth
 
     (void)error_set(&error, STATUS_MISMATCH,
                     "the data directory belongs to cluster %s, but --join points to cluster %s: "
-                    "use the correct directory, or an empty one to join that cluster",
-                    own, other); /* Told below. */
+                    "use the correct directory or address. If that cluster has replaced this one, "
+                    "run \"holdfast member rejoin\". Do not delete the directory",
+                    own, other); /* Reported below. */
     join->options.on_refused(join->options.data, NODE_EXIT_REMOVED, &error);
 }
 

@@ -3,7 +3,7 @@
 #ifndef HOLDFAST_DAEMON_START_H
 #define HOLDFAST_DAEMON_START_H
 
-#include "daemon/options.h"
+#include "daemon/settings/options.h"
 #include "raft/repair/repair.h"
 
 /* Sets authority to where that file is or will be; and api_advertise and peer_advertise where the

@@ -39,14 +39,14 @@ enum status temporary_check(const char *directory, bool is_temporary, bool *is_m
     if (*is_marked && !is_temporary) {
         return error_set(error, STATUS_INVALID,
                          "data directory \"%s\" belongs to a temporary member: set --temporary, or "
-                         "use an empty directory for a permanent member",
+                         "use a new directory for a permanent member",
                          directory);
     }
     for (size_t i = 0; is_temporary && !*is_marked && data_entries[i].path != NULL; i++) {
         if ((data_entries[i].flags & DATA_WIPED) != 0 && exists(directory, data_entries[i].path)) {
             return error_set(error, STATUS_INVALID,
                              "--temporary: data directory \"%s\" holds data of a permanent member "
-                             "(\"%s\"), which would be deleted: use an empty directory",
+                             "(\"%s\"), which would be deleted: use a new directory",
                              directory, data_entries[i].path + 1);
         }
     }

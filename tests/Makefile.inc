@@ -325,7 +325,8 @@ faults_scripts = \
 	tests/faults/platform/test_resource_limits \
 	tests/faults/platform/test_key_updates \
 	tests/faults/platform/test_retention \
-	tests/faults/platform/test_unused_archive
+	tests/faults/platform/test_unused_archive \
+	tests/faults/platform/test_wrong_restores
 
 interop_programs = \
 	tests/interop/test_pgbouncer \
@@ -624,7 +625,7 @@ tests_fuzz_fuzz_client_tls_SOURCES = \
 	tests/fuzz/fuzz_client_tls.c tests/lib/base/test_authority.c tests/lib/base/test_authority.h
 tests_fuzz_fuzz_input_SOURCES = tests/fuzz/fuzz_input.c $(FAKE_NODE)
 tests_fuzz_fuzz_options_SOURCES = tests/fuzz/fuzz_options.c $(SETTINGS)
-tests_fuzz_fuzz_sentry_SOURCES = tests/fuzz/fuzz_sentry.c daemon/sentry/dsn.c daemon/sentry/rate_limit.c
+tests_fuzz_fuzz_sentry_SOURCES = tests/fuzz/fuzz_sentry.c daemon/settings/dsn.c daemon/sentry/rate_limit.c
 if !HAVE_CMOCKA
 fuzzers:
 	$(AM_V_at)$(NO_CMOCKA)

@@ -53,6 +53,7 @@ EXTRA_DIST += \
 	tools/compare/turns
 
 libtools_a_SOURCES = \
+	$(SETTINGS) \
 	tools/agents/cli_agent.c \
 	tools/agents/cli_agent_bulk.c \
 	tools/agents/cli_agent_commands.h \
@@ -67,6 +68,7 @@ libtools_a_SOURCES = \
 	tools/backup/cli_backup_commands.h \
 	tools/backup/cli_compact.c \
 	tools/backup/cli_inspect.c \
+	tools/backup/cli_lineage.c \
 	tools/backup/cli_offline.c tools/backup/cli_offline.h \
 	tools/backup/cli_offline_restore.c \
 	tools/backup/cli_rejoin.c \
@@ -75,6 +77,7 @@ libtools_a_SOURCES = \
 	tools/backup/cli_snapshot_save.c \
 	tools/backup/cli_snapshot_stream.c \
 	tools/backup/data_owner.c tools/backup/data_owner.h \
+	tools/backup/service_directory.c tools/backup/service_directory.h \
 	tools/bench/bench_answer.c tools/bench/bench_answer.h \
 	tools/bench/bench_chat.c tools/bench/bench_chat.h \
 	tools/bench/bench_connection.c tools/bench/bench_connection.h \
@@ -175,6 +178,7 @@ unit_tests += \
 	tests/unit/tools/backup/test_cli_inspect \
 	tests/unit/tools/backup/test_cli_prepare \
 	tests/unit/tools/backup/test_data_owner \
+	tests/unit/tools/backup/test_service_directory \
 	tests/unit/tools/bench/test_bench_connection \
 	tests/unit/tools/bench/test_bench_load \
 	tests/unit/tools/bench/test_bench_turns \

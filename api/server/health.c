@@ -11,6 +11,7 @@
 #include "api/thread/cluster_warnings.h"
 #include "api/thread/context.h"
 #include "base/os/watchdog.h"
+#include "base/text/hex.h"
 
 static const char *const no_parameters[] = {NULL};
 
@@ -67,7 +68,8 @@ static unsigned warnings_of(struct node *node, const struct node_status *status,
 }
 
 /* For a member that looks for the others after all addresses have changed (daemon/join.c). It has no
- * token, but knows the cluster's id. */
+ * token, but knows the cluster's id. "holdfast member rejoin" also sends the member's id, and takes
+ * the addresses to mean that the node still belongs to the cluster. */
 static void add_addresses(const struct request *request, const struct node_status *status,
                           struct response *response)
 {
@@ -75,6 +77,10 @@ static void add_addresses(const struct request *request, const struct node_statu
 
     if (!request_header(request, "holdfast-cluster", &id) || id.size == 0 ||
         !slice_equals_string(id, status->cluster_id)) {
+        return;
+    }
+    if (request_header(request, "holdfast-member", &id) &&
+        node_has_removed(request->thread->node, hex_read_number(id))) {
         return;
     }
     response_header(response, "Holdfast-Peer", "%s=%s", request->thread->name, status->peer_address);

@@ -5,9 +5,9 @@
 #ifndef HOLDFAST_DAEMON_SENTRY_SENDER_H
 #define HOLDFAST_DAEMON_SENTRY_SENDER_H
 
-#include "daemon/sentry/dsn.h"
 #include "daemon/sentry/exit_file.h"
 #include "daemon/sentry/report.h"
+#include "daemon/settings/dsn.h"
 
 /* Call it first. @dsn is copied; the strings are borrowed until the process ends. */
 void sender_init(const struct dsn *dsn, const char *node, const char *environment);

@@ -7,7 +7,7 @@
 #define HOLDFAST_DAEMON_SENTRY_H
 
 #include "base/core/error.h"
-#include "daemon/options.h"
+#include "daemon/settings/options.h"
 
 /* The longest time that a failing process waits for the server. */
 #define SENTRY_WAIT_MS 2000u

@@ -56,8 +56,9 @@ static bool is_acceptable(struct changes *changes, const struct frame_hello *hel
         !slice_equals_string(hello->cluster_id, changes->options.cluster_id)) {
         (void)snprintf(
             text, sizeof text,
-            "the node belongs to cluster %.*s, not to this one (%s): start it with an empty "
-            "data directory, or send the request to its own cluster",
+            "the node belongs to cluster %.*s, not to this one (%s): use the correct "
+            "directory or address. If this cluster has replaced that one, run \"holdfast member "
+            "rejoin\" on the node. Do not delete the directory",
             (int)hello->cluster_id.size, (const char *)hello->cluster_id.data,
             changes->options.cluster_id);
         refuse_joiner(changes, MEMBER_REASON_OTHER_CLUSTER, text);
@@ -67,7 +68,7 @@ static bool is_acceptable(struct changes *changes, const struct frame_hello *hel
         membership_find_removed(changes->options.table, hello->id) != NULL) {
         (void)snprintf(text, sizeof text,
                        "the node was removed from this cluster (id %016" PRIx64
-                       "): move its data directory away, and let it join as a new member",
+                       "): run \"holdfast member rejoin\" on it, to let it join as a new member",
                        hello->id);
         refuse_joiner(changes, MEMBER_REASON_REMOVED, text);
         return false;

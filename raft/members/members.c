@@ -444,7 +444,11 @@ void members_describe(struct members *members, struct node_status *status)
     for (unsigned i = 0; i < status->n_members; i++) {
         struct node_member *member = &status->members[i];
         const struct known *known = find(members, member->id);
+        const struct membership_row *row = membership_find(&members->table, member->id);
 
+        if (row != NULL) {
+            memcpy(member->zone, row->zone, sizeof member->zone);
+        }
         if (known != NULL) {
             memcpy(member->name, known->name, sizeof member->name);
             memcpy(member->peer_address, known->peer_address, sizeof member->peer_address);

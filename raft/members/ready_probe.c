@@ -6,6 +6,7 @@
 
 #include "base/net/authority_file.h"
 #include "base/net/exchange.h"
+#include "base/text/hex.h"
 
 #define MAX_ANSWER_BYTES (256U << 10)
 
@@ -24,13 +25,15 @@ static enum status check_answer(const struct exchange_answer *answer, struct err
 /* With a zeroed @ca, it trusts the system's certificates. */
 static enum status ask(struct ready_probe *probe, struct slice ca, struct error *error)
 {
-    const struct name_value field = {"Holdfast-Cluster", probe->cluster_id};
+    char member[HEX_NUMBER_BYTES];
+    const struct name_value fields[] = {{"Holdfast-Cluster", probe->cluster_id},
+                                        {"Holdfast-Member", member}};
     char node[ADDRESS_URL_BYTES];
     char url[ADDRESS_URL_BYTES + sizeof "/readyz"];
     const struct exchange_request request = {.method = "GET",
                                              .url = url,
-                                             .fields = &field,
-                                             .n_fields = probe->cluster_id != NULL ? 1 : 0,
+                                             .fields = fields,
+                                             .n_fields = probe->cluster_id != NULL ? 2 : 0,
                                              .timeout_ms = probe->timeout_ms,
                                              .max_body = MAX_ANSWER_BYTES};
     struct exchange_client *client = exchange_open(
@@ -38,6 +41,7 @@ static enum status ask(struct ready_probe *probe, struct slice ca, struct error 
     struct exchange_answer answer;
     enum status status;
 
+    hex_number(probe->member_id, member);
     (void)snprintf(url, sizeof url, "%s/readyz", address_format_url(&probe->node, node));
     status = exchange_run(client, &request, &answer, error);
     probe->is_untrusted = status == STATUS_INVALID && !answer.is_plain;

@@ -9,9 +9,10 @@ struct ready_probe {
     struct address node;
     const char *authority;  /* A key file whose certificates are trusted too. It may be missing. */
     const char *cluster_id; /* Or NULL. */
+    uint64_t member_id;     /* With @cluster_id; 0: unknown. */
     unsigned timeout_ms;
     /* Filled in. */
-    bool is_same_cluster; /* The node belongs to @cluster_id. */
+    bool is_same_cluster; /* The node belongs to @cluster_id, and has not removed @member_id. */
     bool is_untrusted;    /* It has TLS, with a certificate that is not trusted. */
 };
 

@@ -253,13 +253,75 @@ static void look_at_voters(struct search *search)
         add(search, WARNING_NO_MAJORITY, 0,
             "writes are unavailable: %u of %u voters are required, but only %u %s reachable; "
             "unreachable: %s. Restart them or, if their data is permanently lost, see \"holdfast "
-            "recover\"",
+            "recover\". If the cluster has already been restored or recovered on another node, "
+            "stop this one, and run \"holdfast member rejoin\" instead",
             n_voters / 2 + 1, n_voters, n_heard, n_heard == 1 ? "is" : "are", missing);
     } else if (n_voters > 0 && status->leaderless_ms >= PATIENCE_MS) {
         add(search, WARNING_NO_LEADER, 0,
             "writes are unavailable: there has been no leader for %" PRIu64
             " s, although %u of %u voters are reachable",
             status->leaderless_ms / 1000, n_heard, n_voters);
+    }
+}
+
+/* With @zone NULL, it counts all voters. */
+static unsigned count_voters(const struct node_status *status, const char *zone)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < status->n_members; i++) {
+        const struct node_member *member = &status->members[i];
+
+        n += member->role == NODE_ROLE_VOTER && (zone == NULL || strcmp(member->zone, zone) == 0);
+    }
+    return n;
+}
+
+/* A standby that may vote, in a zone that has fewer than @most voters; or NULL. */
+static const struct node_member *find_standby_elsewhere(const struct node_status *status,
+                                                        unsigned most)
+{
+    for (unsigned i = 0; i < status->n_members; i++) {
+        const struct node_member *member = &status->members[i];
+
+        if (member->role == NODE_ROLE_STANDBY && member->wanted == MEMBER_AUTO && member->healthy &&
+            !member->is_temporary && !member->is_leaving && member->zone[0] != '\0' &&
+            count_voters(status, member->zone) < most) {
+            return member;
+        }
+    }
+    return NULL;
+}
+
+/* Warn only if one exchange of roles lets the cluster survive the loss of any zone. */
+static void look_at_zones(struct search *search)
+{
+    const struct node_status *status = search->status;
+    const unsigned n_voters = count_voters(status, NULL);
+    const unsigned may_fail = n_voters == 0 ? 0 : (n_voters - 1) / 2;
+    const struct node_member *standby = find_standby_elsewhere(status, may_fail);
+    const struct node_member *demoted = NULL;
+
+    for (unsigned i = 0; standby != NULL && i < status->n_members; i++) {
+        const struct node_member *member = &status->members[i];
+        const unsigned n = count_voters(status, member->zone);
+
+        if (member->role != NODE_ROLE_VOTER || member->zone[0] == '\0' || n <= may_fail) {
+            continue;
+        }
+        if (n > may_fail + 1 || (demoted != NULL && strcmp(demoted->zone, member->zone) != 0)) {
+            return;
+        }
+        demoted = demoted != NULL && member->id == status->leader_id ? demoted : member;
+    }
+    if (demoted != NULL) {
+        add(search, WARNING_ZONE, 0,
+            "%u of %u voters are in zone %s, so its loss would stop the cluster: run holdfast "
+            "member "
+            "promote %s, and then holdfast member demote %s, which then no longer replaces a dead "
+            "voter",
+            may_fail + 1, n_voters, demoted->zone, name_of(standby, (char[MEMBER_NAME_BYTES]){0}),
+            name_of(demoted, (char[MEMBER_NAME_BYTES]){0}));
     }
 }
 
@@ -563,6 +625,7 @@ unsigned warnings_find(const struct node_status *status, struct warning list[WAR
     look_at_targets(&search);
     look_at_api(&search);
     look_at_initial_cluster(&search);
+    look_at_zones(&search);
     return search.n;
 }
 
@@ -592,6 +655,7 @@ const char *warning_code(enum warning_kind kind)
         [WARNING_TIME_HELD] = "time-held",
         [WARNING_TIME_OFFSET] = "clock-offset",
         [WARNING_FORMS_ALONE] = "join-missing",
+        [WARNING_ZONE] = "zone-has-majority",
     };
 
     return codes[kind];
@@ -659,7 +723,7 @@ static bool is_over(const struct warning *list, unsigned n, enum warning_kind ki
 
 static bool is_repeated(enum warning_kind kind)
 {
-    return kind != WARNING_OPEN && kind != WARNING_FORMS_ALONE;
+    return kind != WARNING_OPEN && kind != WARNING_FORMS_ALONE && kind != WARNING_ZONE;
 }
 
 void warnings_log(struct warnings_log *log, const struct node_status *status, uint64_t now_ms)

@@ -29,6 +29,7 @@ enum warning_kind {
     WARNING_TIME_HELD,     /* Cluster time waits for consent. */
     WARNING_TIME_OFFSET,   /* It differs from the majority clock. */
     WARNING_FORMS_ALONE,   /* With an empty disk, this node would form a second cluster. */
+    WARNING_ZONE,          /* The loss of one zone would leave no majority, avoidably. */
     WARNING_KINDS
 };
 
@@ -38,7 +39,7 @@ struct warning {
     char text[ERROR_MAX_TEXT];
 };
 
-#define WARNINGS_MAX (7u * LIMIT_MEMBERS + 13u)
+#define WARNINGS_MAX (7u * LIMIT_MEMBERS + 14u)
 
 /* Fill in @list, the worst first; gives how many there are. */
 unsigned warnings_find(const struct node_status *status, struct warning list[WARNINGS_MAX]);

@@ -95,6 +95,7 @@ struct node_member {
     char name[LIMIT_NAME_BYTES + 1];
     char peer_address[LIMIT_ADDRESS_BYTES + 1];
     char api_address[LIMIT_ADDRESS_BYTES + 1];
+    char zone[LIMIT_NAME_BYTES + 1]; /* "": it has none. */
     char version[32];
     unsigned feature_level; /* That its program knows; 0: it was not heard. */
     enum node_role role;

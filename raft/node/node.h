@@ -116,6 +116,9 @@ void node_suggest_addresses(struct node *node, const char *list);
 /* Any thread: has this node ended the drains that were requested before it started? */
 bool node_owns_drain(struct node *node);
 
+/* Any thread. True only if this node is certain that the member @id was removed. */
+bool node_has_removed(struct node *node, uint64_t id);
+
 /* The state, for reading, and the applier, for visibility waits; the node owns both. */
 struct store *node_store(struct node *node);
 struct applier *node_applier(struct node *node);

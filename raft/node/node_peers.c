@@ -161,11 +161,14 @@ static bool on_stranger(void *data, const struct frame_hello *hello)
     return true;
 }
 
+bool node_has_removed(struct node *node, uint64_t id)
+{
+    return members_was_removed(node->members, id);
+}
+
 static bool on_was_removed(void *data, uint64_t id)
 {
-    struct node *node = data;
-
-    return members_was_removed(node->members, id);
+    return node_has_removed(data, id);
 }
 
 static void on_removed(void *data, const struct error *why)
@@ -175,8 +178,8 @@ static void on_removed(void *data, const struct error *why)
 
     (void)error_set(&error, STATUS_CLOSED,
                     "this node was removed from the cluster (%s); to use this machine again, "
-                    "move the data directory \"%s\" away and let it join as a new member",
-                    error_quote(why), node->data_directory); /* Told below. */
+                    "run \"holdfast member rejoin\" with the data directory \"%s\"",
+                    error_quote(why), node->data_directory); /* Reported below. */
     node_exit_with(node, NODE_EXIT_REMOVED, &error);
 }
 
@@ -187,7 +190,7 @@ static void on_copy(void *data, const struct error *why)
 
     (void)error_set(&error, STATUS_EXISTS,
                     "another process is running with a copy of this data directory (%s); to add a "
-                    "node, start it with another --name, an empty directory and --join",
+                    "node, start it with another --name, a new directory and --join",
                     error_quote(why)); /* Reported below. */
     node_exit_with(node, NODE_EXIT_SETTINGS, &error);
 }

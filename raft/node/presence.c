@@ -67,8 +67,8 @@ enum status presence_check(const struct presence *presence, unsigned *number, st
             return error_set(error, STATUS_NOT_FOUND,
                              "\"%s\" was removed while this node was running, so data that the "
                              "node has acknowledged is lost: if the data directory was moved, move "
-                             "it back; otherwise remove this member from the cluster, and let the "
-                             "node join again with an empty directory",
+                             "it back; otherwise remove this member from the cluster, and run "
+                             "\"holdfast member rejoin\" on the node",
                              presence->files[i].path);
         }
     }

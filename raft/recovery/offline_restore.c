@@ -121,7 +121,7 @@ static enum status open_directory(const char *path, struct identity_directory **
                      ? identity_begin_change(*directory, IDENTITY_RESTORE, error)
                      : error_set(error, STATUS_EXISTS,
                                  "\"%s\" is the data directory of node \"%s\": restore into a new "
-                                 "or empty directory",
+                                 "directory, or add --replace. Do not delete this one",
                                  path, identity->name);
     }
     free(identity);

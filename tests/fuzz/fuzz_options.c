@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "base/core/check.h"
-#include "daemon/options.h"
+#include "daemon/settings/options.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,8 +4,8 @@
 
 #include "base/core/buffer.h"
 #include "base/core/check.h"
-#include "daemon/sentry/dsn.h"
 #include "daemon/sentry/rate_limit.h"
+#include "daemon/settings/dsn.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

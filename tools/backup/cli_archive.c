@@ -90,6 +90,16 @@ static void on_mismatch(void *data, const char *warning)
     (void)fprintf(stderr, "holdfast: warning: %s\n", warning);
 }
 
+static void on_earlier_cluster(void *data, const char *cluster_id)
+{
+    struct cli_archive *archive = data;
+
+    progress_end(&archive->progress);
+    cli_warn("that time is before the restore that created this cluster, so its archive has only "
+             "the restored point. For the data of that time, use --cluster %s",
+             cluster_id);
+}
+
 static enum cli_exit open_keys(struct cli *cli, struct cli_archive *archive)
 {
     const char *path = cli->options->values[CLI_KEY_FILE];
@@ -119,7 +129,8 @@ enum cli_exit cli_archive_begin(struct cli *cli, const char *url, struct cli_arc
                                         .on_progress = on_progress,
                                         .on_retry = on_retry,
                                         .on_damage = on_damage,
-                                        .on_mismatch = on_mismatch};
+                                        .on_mismatch = on_mismatch,
+                                        .on_earlier_cluster = on_earlier_cluster};
     options->accepts_mismatch = cli_given(cli->options, CLI_ACCEPT_HASH_MISMATCH);
     if (values[CLI_TO_REVISION] != NULL &&
         !cli_archive_parse_number(values[CLI_TO_REVISION], &options->to_revision)) {

@@ -20,6 +20,7 @@
 #include "tools/backup/cli_backup_commands.h"
 #include "tools/backup/cli_offline.h"
 #include "tools/backup/data_owner.h"
+#include "tools/backup/service_directory.h"
 #include "tools/cli/cli_run.h"
 
 static void append_escaped(struct buffer *out, const char *text)
@@ -267,11 +268,23 @@ static void append_time_step(struct buffer *out, uint64_t state_ms)
                          wall_ms > state_ms ? "; everything due in between will expire" : "");
 }
 
+/* Do the settings of holdfast.service name @directory instead of the default? */
+static bool is_configured(const char *directory)
+{
+    char configured[PATH_MAX];
+    struct error invalid; /* The node reports that when it starts. */
+
+    return access(CLI_SERVICE_FILE, F_OK) == 0 &&
+           service_directory_find(&service_package_files, configured, &invalid) == STATUS_OK &&
+           service_directory_is_same(directory, configured);
+}
+
 /* The rest of the procedure in docs/restore.md. */
 static void append_next_steps(struct buffer *out, const char *directory,
                               const struct offline_made *made)
 {
-    const bool is_service = cli_is_service(directory);
+    const bool is_default = cli_is_service(directory);
+    const bool is_service = is_default || is_configured(directory);
 
     buffer_append_string(out, is_service ? "Start the service here:\n  " CLI_OFFLINE_ENABLE "\n"
                                            "Then run this on each of the other nodes:\n  sudo "
@@ -279,6 +292,9 @@ static void append_next_steps(struct buffer *out, const char *directory,
                                            "and start it as usual:\n  ");
     buffer_append_string(out, "holdfast member rejoin http://");
     append_escaped(out, made->identity.members[0].api_address);
+    if (is_service && !is_default) {
+        append_path_flag(out, "--data-dir", directory);
+    }
     buffer_append_string(out, is_service ? " && " CLI_OFFLINE_ENABLE "\n" : " --data-dir DIR\n");
     buffer_append_format(out, "Finally, this must list all members:\n  %sholdfast",
                          is_service ? "sudo " : "");
@@ -404,7 +420,7 @@ void cli_offline_append_doubt(struct buffer *out, const struct offline_facts *fa
 
 /* --- recover: doing it --- */
 
-/* Two nodes of three, say, would go on as the old cluster if they were started. */
+/* If a majority of the other members started again, they would continue as the old cluster. */
 static void append_others(struct buffer *out, const struct offline_facts *facts)
 {
     unsigned n = 0;
@@ -420,7 +436,10 @@ static void append_others(struct buffer *out, const struct offline_facts *facts)
                                  facts->members.list[i].name);
         }
     }
-    buffer_append_string(out, n > 0 ? "\n" : "");
+    if (n > 0) {
+        buffer_append_string(out, "\nIf the cluster has already been restored or recovered on "
+                                  "another node, run\n\"holdfast member rejoin\" instead.\n");
+    }
 }
 
 static const char *entries(uint64_t n)

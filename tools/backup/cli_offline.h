@@ -51,6 +51,11 @@ void cli_replace_warn_of_space(const char *directory);
 /* The path of the folder with the old data, for free(). */
 char *cli_replace_old_path(const struct replacement *replacement);
 
+/* cli_lineage.c. @cluster_id begins as the node's cluster. If --to-time is before the restore that
+ * created it, it becomes the cluster that ran at that time. CLI_USAGE: the choice is uncertain. */
+enum cli_exit cli_lineage_choose(struct cli *cli, const char *url,
+                                 char cluster_id[IDENTITY_CLUSTER_BYTES + 1]);
+
 /* cli_inspect.c */
 enum cli_exit cli_inspect(struct cli *cli);
 

@@ -150,6 +150,7 @@ static enum cli_exit restore(struct cli *cli, const char *from, const char *clus
         code = code == CLI_OK ? take_delay(cli, &archive.options.delay_ms) : code;
         if (archive.options.cluster_id == NULL && cluster_id[0] != '\0') {
             archive.options.cluster_id = cluster_id;
+            archive.options.on_earlier_cluster = NULL; /* cli_lineage_choose() has looked at it. */
         }
     } else {
         options.image = strcmp(from, "-") == 0 ? "/dev/stdin" : from;

@@ -9,6 +9,7 @@
 
 #define ATTEMPT_MS 5000U
 #define PAUSE_MS   200U
+#define RECHECK_MS 500U
 
 static enum status parse_url(const struct cli_options *options, struct address *node,
                              struct error *error)
@@ -70,7 +71,11 @@ static void print(struct cli *cli, const struct replacement *replacement, const 
         json_decref(json);
     } else if (is_member) {
         buffer_append_format(
-            out, "This node already belongs to the cluster of %s. Nothing was changed.\n", url);
+            out,
+            "This node already belongs to the cluster of %s. Nothing was changed.\n"
+            "If the node was removed, start it once, and run this command again "
+            "after it has exited.\n",
+            url);
     } else {
         buffer_append_string(out, old_path != NULL ? "The old data has moved to "
                                                    : "There is no old data to move in ");
@@ -120,8 +125,13 @@ static enum cli_exit rejoin(struct cli *cli, struct replacement *replacement)
     if (replacement->cluster_id[0] != '\0' &&
         !identity_read_mark(replacement->path, "removed", reason)) {
         probe.cluster_id = replacement->cluster_id;
+        probe.member_id = replacement->self.id;
     }
     if (code == CLI_OK) {
+        code = await_ready(cli, &probe, url);
+    }
+    if (code == CLI_OK && probe.is_same_cluster) {
+        clock_sleep_ms(RECHECK_MS); /* That node may not know yet of a removal a moment ago. */
         code = await_ready(cli, &probe, url);
     }
     if (code == CLI_OK && !probe.is_same_cluster) {

@@ -11,12 +11,39 @@
 #include "base/core/memory.h"
 #include "base/os/file_tree.h"
 #include "base/os/files.h"
+#include "base/text/shell.h"
 #include "raft/repair/repair.h"
 #include "tools/backup/cli_archive.h"
 #include "tools/backup/cli_offline.h"
 #include "tools/backup/data_owner.h"
+#include "tools/backup/service_directory.h"
 
 /* --- Both commands --- */
+
+/* In the wrong directory, a command would succeed, and the service would start with its old data.
+ * The configured directory is not used without the flag, because the unit can override it. */
+static enum cli_exit check_default(struct cli *cli, const char *directory)
+{
+    struct buffer word = BUFFER_EMPTY;
+    char configured[PATH_MAX];
+    struct error error;
+    enum cli_exit code;
+
+    if (!cli_is_service(directory)) {
+        return CLI_OK;
+    }
+    if (service_directory_find(&service_package_files, configured, &error) != STATUS_OK) {
+        cli_warn("could not read all of the service's settings: %s", error.text);
+    }
+    if (configured[0] == '\0' || service_directory_is_same(directory, configured)) {
+        return CLI_OK;
+    }
+    shell_append_word(&word, configured);
+    code = cli_fail(cli, CLI_USAGE, "the service's data directory is not %s: add --data-dir %.*s",
+                    directory, (int)word.size, (const char *)word.data);
+    buffer_close(&word);
+    return code;
+}
 
 enum cli_exit cli_replace_run(struct cli *cli, enum replacement_kind kind,
                               enum cli_exit (*run)(struct cli *cli,
@@ -32,6 +59,9 @@ enum cli_exit cli_replace_run(struct cli *cli, enum replacement_kind kind,
     /* Other commands take a data directory from that flag. This one would use the default. */
     if (given == NULL && cli->options->endpoint_texts.count > 0) {
         return cli_fail(cli, CLI_USAGE, "specify the data directory with --data-dir, not with -e");
+    }
+    if (given == NULL && check_default(cli, directory) != CLI_OK) {
+        return CLI_USAGE;
     }
     status = replacement_open(&replacement, directory, kind, &cli->error);
     code = status == STATUS_OK ? run(cli, &replacement) : cli_archive_exit(status);
@@ -216,6 +246,32 @@ static char *find_source(struct cli *cli, const char *directory)
     return (char *)url.data;
 }
 
+static enum cli_exit restore_source(struct cli *cli, const struct replacement *replacement,
+                                    const char *source, const char *folder,
+                                    struct offline_made *made)
+{
+    const char *own = replacement->cluster_id;
+    const bool chooses =
+        strstr(source, "://") != NULL && !cli_given(cli->options, CLI_CLUSTER) && own[0] != '\0';
+    char chosen[IDENTITY_CLUSTER_BYTES + 1];
+    enum cli_exit code;
+
+    memcpy(chosen, own, sizeof chosen);
+    code = chooses ? cli_lineage_choose(cli, source, chosen) : CLI_OK;
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (strcmp(chosen, own) != 0) {
+        cli_warn("that time is before an earlier restore, so cluster %s was chosen", chosen);
+    }
+    cli_replace_warn_of_space(replacement->path);
+    code = cli_offline_restore_into(cli, source, folder, &replacement->self, chosen, made);
+    if (chooses && code != CLI_FAILURE && strcmp(chosen, own) == 0) {
+        name_other_clusters(cli, source, own);
+    }
+    return code;
+}
+
 /* An unfinished result of an earlier run is continued. A finished one may be of another point. */
 static enum cli_exit build(struct cli *cli, const struct replacement *replacement,
                            struct offline_made *made)
@@ -227,13 +283,7 @@ static enum cli_exit build(struct cli *cli, const struct replacement *replacemen
 
     if (source != NULL && (identity_read_mark(folder, IDENTITY_UNFINISHED, command) ||
                            file_tree_remove(folder, "", &cli->error) == STATUS_OK)) {
-        cli_replace_warn_of_space(replacement->path);
-        code = cli_offline_restore_into(cli, source, folder, &replacement->self,
-                                        replacement->cluster_id, made);
-        if (code != CLI_FAILURE && strstr(source, "://") != NULL &&
-            !cli_given(cli->options, CLI_CLUSTER) && replacement->cluster_id[0] != '\0') {
-            name_other_clusters(cli, source, replacement->cluster_id);
-        }
+        code = restore_source(cli, replacement, source, folder, made);
     }
     free(source);
     free(folder);

@@ -57,6 +57,9 @@ struct restore_options {
     void (*on_damage)(void *data, const char *why);
     /* The restore succeeds, but some steps did not match; @warning says which. May be NULL. */
     void (*on_mismatch)(void *data, const char *warning);
+    /* The target time is before the restore that created this cluster, so the result is that
+     * restore's point. Later points of that time are in the archive of @cluster_id. May be NULL. */
+    void (*on_earlier_cluster)(void *data, const char *cluster_id);
     /* @directory now has a complete state, from which restore_continue() could go on. May be NULL.
      */
     enum status (*on_loaded)(void *loaded_data, const char *directory, struct error *error);

@@ -4,6 +4,7 @@
 
 #include "base/core/memory.h"
 #include "base/text/timestamp.h"
+#include "base/text/uuid.h"
 #include "storage/archive/restore/restore_private.h"
 
 /* --- The chains --- */
@@ -320,6 +321,24 @@ static enum status check_target(const struct restore *restore, const struct rest
                      restore->damaged_end, end->revision);
 }
 
+static void report_earlier_cluster(const struct restore *restore)
+{
+    const struct restore_options *options = &restore->options;
+    char cluster_id[NAMES_CLUSTER_BYTES + 1] = "";
+
+    for (size_t i = 0; i < restore->n_chains; i++) {
+        const struct catalog *catalog = &restore->chains[i].catalog;
+
+        if (catalog->has_parent &&
+            options->to_time_ms < uuid_time_ms(slice_of_string(catalog->parent.cluster_id))) {
+            memcpy(cluster_id, catalog->parent.old_base, NAMES_CLUSTER_BYTES);
+        }
+    }
+    if (cluster_id[0] != '\0' && options->on_earlier_cluster != NULL) {
+        options->on_earlier_cluster(options->data, cluster_id);
+    }
+}
+
 enum status restore_plan(struct restore *restore, struct error *error)
 {
     struct restore_point end;
@@ -328,6 +347,7 @@ enum status restore_plan(struct restore *restore, struct error *error)
     if (status != STATUS_OK) {
         return status;
     }
+    report_earlier_cluster(restore);
     if (restore->options.delay_ms > 0) {
         apply_delay(restore);
     }

@@ -158,6 +158,7 @@ static enum status restore_old_cluster(struct restore *restore, const struct par
     options.has_copy = false;
     options.accepts_mismatch = true;
     options.on_mismatch = NULL;
+    options.on_earlier_cluster = NULL;
     options.on_loaded = NULL;
     status = restore_open(&options, &old, error);
     if (status != STATUS_OK) {

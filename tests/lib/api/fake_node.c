@@ -383,6 +383,13 @@ struct applier *node_applier(struct node *node)
     return (struct applier *)(void *)node;
 }
 
+bool node_has_removed(struct node *node, uint64_t id)
+{
+    (void)node;
+    (void)id;
+    return false;
+}
+
 void node_status(struct node *node, struct node_status *status)
 {
     *status = node->status;

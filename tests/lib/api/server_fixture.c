@@ -37,6 +37,13 @@ static struct visibility_wait *visibility_wait;
 
 /* --- Stand-ins for the cluster --- */
 
+bool node_has_removed(struct node *node, uint64_t id)
+{
+    (void)node;
+    (void)id;
+    return false;
+}
+
 void node_status(struct node *node, struct node_status *status)
 {
     (void)node;

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "daemon/options.h"
+#include "daemon/settings/options.h"
 
 struct fixture {
     struct options options;

@@ -413,8 +413,10 @@ static void the_environment_names_no_proxy(void **state)
     assert_int_equal(unsetenv("http_proxy"), 0);
 }
 
-static const struct stub_step in_other_cluster[] = {
-    {STUB_ANSWER, 200, NULL, "{\"cluster_id\":\"" OTHER_CLUSTER "\",\"name\":\"n1\"}"}, STUB_LAST};
+static const struct stub_step in_other_cluster[] = {{STUB_ANSWER, 200, NULL,
+                                                     "{\"cluster_id\":\"" OTHER_CLUSTER
+                                                     "\",\"name\":\"n1\",\"leader\":\"n1\"}"},
+                                                    STUB_LAST};
 
 static void a_member_does_not_follow_to_another_cluster(void **state)
 {

@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
-#include "daemon/options.h"
-#include "daemon/setting.h"
+#include "daemon/settings/options.h"
+#include "daemon/settings/setting.h"
 
 #define MAX_ARGS 16
 

@@ -9,8 +9,8 @@
 
 #include <cmocka.h>
 
-#include "daemon/options.h"
-#include "daemon/sentry/dsn.h"
+#include "daemon/settings/dsn.h"
+#include "daemon/settings/options.h"
 
 #define KEY "5ecre7"
 

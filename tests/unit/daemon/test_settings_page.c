@@ -2,12 +2,12 @@
  * instead, for "make reference". */
 #include <string.h>
 
-#include "daemon/setting.h"
+#include "daemon/settings/setting.h"
 #include "tests/lib/base/generated_file.h"
 
 static const char introduction[] =
     "# Settings\n\n"
-    "<!-- Generated from daemon/setting.c by \"make reference\". Do not edit. -->\n\n"
+    "<!-- Generated from daemon/settings/setting.c by \"make reference\". Do not edit. -->\n\n"
     "This page lists every setting of `holdfastd`. A flag overrides the environment variable, "
     "which overrides the configuration file.\n"
     "For the file's syntax, `--config` and `--check-config`, see "

@@ -1,4 +1,5 @@
 /* What operators are told about the cluster: who is meant, and what to do. */
+#include <ctype.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -156,7 +157,57 @@ static void a_lost_majority_comes_first_with_the_names_of_the_missing(void **sta
     assert_string_equal(
         f->list[0].text,
         "writes are unavailable: 2 of 3 voters are required, but only 1 is reachable; unreachable: "
-        "n2, n3. Restart them or, if their data is permanently lost, see \"holdfast recover\"");
+        "n2, n3. Restart them or, if their data is permanently lost, see \"holdfast recover\". If "
+        "the cluster has already been restored or recovered on another node, stop this one, and "
+        "run "
+        "\"holdfast member rejoin\" instead");
+}
+
+/* One letter for each member's zone: upper case for a voter, and "-" for a voter without a zone. */
+static void place(struct fixture *f, const char *zones)
+{
+    f->status.n_members = (unsigned)strlen(zones);
+    for (unsigned i = 0; i < f->status.n_members; i++) {
+        struct node_member *member = &f->status.members[i];
+
+        *member =
+            (struct node_member){.id = i + 1,
+                                 .zone = {(char)(zones[i] == '-' ? 0 : tolower(zones[i]))},
+                                 .role = islower(zones[i]) ? NODE_ROLE_STANDBY : NODE_ROLE_VOTER,
+                                 .wanted = MEMBER_AUTO,
+                                 .healthy = true};
+        (void)snprintf(member->name, sizeof member->name, "n%u", i + 1);
+    }
+    find(f);
+}
+
+static void a_zone_with_a_majority_is_named_if_one_exchange_helps(void **state)
+{
+    static const char *const quiet[] = {"ABCa", "AAB",    "AABb",   "AABa",    "AAAb",
+                                        "--Bc", "AABBCd", "AAABBb", "AAAABcd", "Ab"};
+    struct fixture *f = *state;
+
+    for (size_t i = 0; i < sizeof quiet / sizeof *quiet; i++) {
+        place(f, quiet[i]);
+        assert_int_equal(f->n, 0);
+    }
+    place(f, "AAABCc");
+    assert_non_null(strstr(f->list[0].text, "3 of 5 voters are in zone a"));
+    place(f, "AABc");
+    assert_int_equal(f->n, 1);
+    assert_string_equal(warning_code(f->list[0].kind), "zone-has-majority");
+    assert_string_equal(
+        f->list[0].text,
+        "2 of 3 voters are in zone a, so its loss would stop the cluster: run "
+        "holdfast member promote n4, and then holdfast member demote n1, which then "
+        "no longer replaces a dead voter");
+    f->status.members[3].wanted = MEMBER_STANDBY;
+    find(f);
+    assert_int_equal(f->n, 0);
+    f->status.members[3].wanted = MEMBER_AUTO;
+    f->status.members[3].healthy = false;
+    find(f);
+    assert_int_equal(f->n, 0);
 }
 
 static void a_missing_leader_is_told_though_all_are_there(void **state)
@@ -319,6 +370,7 @@ int main(void)
         TEST(a_standby_that_takes_the_place_of_a_dead_voter_is_named),
         TEST(nobody_is_silent_for_longer_than_this_node_knows_it),
         TEST(a_lost_majority_comes_first_with_the_names_of_the_missing),
+        TEST(a_zone_with_a_majority_is_named_if_one_exchange_helps),
         TEST(a_missing_leader_is_told_though_all_are_there),
         TEST(states_that_differ_are_told_with_whose),
         TEST(a_member_with_a_wrong_address_is_told_with_it),

@@ -4,7 +4,7 @@
 #define HOLDFAST_DAEMON_CONFIG_FILE_H
 
 #include "base/core/buffer.h"
-#include "daemon/options.h"
+#include "daemon/settings/options.h"
 
 /* Set what the file at @path sets; an empty value sets nothing. STATUS_INVALID, with the line.
  * @warnings: see config_text.h. */

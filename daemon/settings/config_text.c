@@ -3,7 +3,7 @@
  * - take_key() finds the setting; skip_space() goes over comments, blanks and ends of lines.
  * - A value in quotation marks ends at the second one, also on a later line.
  * - Any other value ends with its line, at a comment, or where the next entry begins. */
-#include "daemon/config_text.h"
+#include "daemon/settings/config_text.h"
 
 #include <ctype.h>
 #include <stdarg.h>
@@ -11,8 +11,8 @@
 
 #include "base/os/saved_text.h"
 #include "base/text/utf8.h"
-#include "daemon/config_value.h"
-#include "daemon/setting.h"
+#include "daemon/settings/config_value.h"
+#include "daemon/settings/setting.h"
 
 struct reader {
     const char *path;

@@ -1,4 +1,4 @@
-#include "daemon/config_value.h"
+#include "daemon/settings/config_value.h"
 
 #include <ctype.h>
 #include <stdlib.h>

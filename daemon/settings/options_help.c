@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "daemon/options.h"
-#include "daemon/setting.h"
+#include "daemon/settings/options.h"
+#include "daemon/settings/setting.h"
 
 #define COLUMN 28 /* Where explanations begin. */
 #define WIDTH  80

@@ -94,6 +94,9 @@ struct options {
 MUST_USE enum status options_parse(int argc, char **argv, struct options *options,
                                    enum options_action *action, struct error *error);
 
+/* One of its steps: set what the variables HOLDFAST_* set. STATUS_INVALID names the variable. */
+MUST_USE enum status options_read_environment(struct options *options, struct error *error);
+
 /* What --help prints. */
 void options_print_help(void);
 

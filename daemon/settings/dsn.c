@@ -1,4 +1,4 @@
-#include "daemon/sentry/dsn.h"
+#include "daemon/settings/dsn.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -9,7 +9,7 @@
 #include <stddef.h>
 
 #include "base/core/slice.h"
-#include "daemon/options.h"
+#include "daemon/settings/options.h"
 
 #define SETTINGS_MAX           64u /* More than there are. */
 #define SETTING_PREFIX         "HOLDFAST_"

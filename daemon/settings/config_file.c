@@ -1,7 +1,7 @@
-#include "daemon/config_file.h"
+#include "daemon/settings/config_file.h"
 
 #include "base/os/saved_text.h"
-#include "daemon/config_text.h"
+#include "daemon/settings/config_text.h"
 
 #define MAX_FILE_BYTES (1u << 20)
 

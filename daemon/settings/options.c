@@ -8,7 +8,7 @@
  * With --dev, the file and the environment are not read: they may belong to a real node.
  *
  * What can go wrong is always told with the place that the value came from. */
-#include "daemon/options.h"
+#include "daemon/settings/options.h"
 
 #include <getopt.h>
 #include <stdio.h>
@@ -23,8 +23,8 @@
 #include "base/text/flags.h"
 #include "base/os/saved_text.h"
 #include "base/text/utf8.h"
-#include "daemon/config_file.h"
-#include "daemon/setting.h"
+#include "daemon/settings/config_file.h"
+#include "daemon/settings/setting.h"
 #include "raft/members/leader_zones.h"
 
 #define MAX_ENVIRONMENT_BYTES 64u
@@ -54,9 +54,8 @@ static enum status set_without_quotes(const struct setting *setting, struct opti
     return status;
 }
 
-/* One that is empty is as if it were not there: many tools can only set variables, and not leave
- * them out. */
-static enum status read_environment(struct options *options, struct error *error)
+/* An empty variable counts as unset, because many tools can set variables but cannot omit them. */
+enum status options_read_environment(struct options *options, struct error *error)
 {
     char variable[SETTING_VARIABLE_BYTES];
     const struct setting *setting;
@@ -496,7 +495,7 @@ static enum status parse(int argc, char **argv, struct flags *flags, struct opti
     }
     if (status == STATUS_OK) {
         warn_of_variables(options);
-        status = read_environment(options, error);
+        status = options_read_environment(options, error);
     }
     if (status == STATUS_OK) {
         status = apply_flags(options, flags, error);

@@ -6,7 +6,7 @@
 #define HOLDFAST_DAEMON_CONFIG_TEXT_H
 
 #include "base/core/buffer.h"
-#include "daemon/options.h"
+#include "daemon/settings/options.h"
 
 /* Set in @options what @text sets; an empty value sets nothing. STATUS_INVALID: "PATH:LINE: what is
  * wrong". @warnings gets a line for each thing that is accepted, but may not be meant. */

@@ -1,4 +1,4 @@
-#include "daemon/setting.h"
+#include "daemon/settings/setting.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -13,7 +13,7 @@
 #include "base/text/grammar.h"
 #include "base/text/quantity.h"
 #include "base/text/suggestion.h"
-#include "daemon/sentry/dsn.h"
+#include "daemon/settings/dsn.h"
 #include "storage/schema/feature.h"
 
 #define MAX_VALUE     4096

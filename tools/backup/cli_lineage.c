@@ -1,0 +1,116 @@
+/* Which cluster holdfast restore --replace reads if --cluster is not given.
+ *
+ * Each restore creates a cluster, whose archive begins with a PARENT object that names the restored
+ * one. For any time before its creation, that archive has only the restored point. The history of
+ * those times is in the parent's archive. */
+#include <string.h>
+
+#include "base/text/uuid.h"
+#include "storage/archive/retention/retention.h"
+#include "tools/backup/cli_archive.h"
+#include "tools/backup/cli_offline.h"
+
+#define MAX_ANCESTORS 1000U /* Only damaged PARENT objects can form a cycle. */
+
+struct ancestor {
+    char id[IDENTITY_CLUSTER_BYTES + 1];
+    char parent[IDENTITY_CLUSTER_BYTES + 1]; /* "": none is recorded. */
+    uint64_t restored_ms; /* The time of the parent's point that it began with. */
+    uint64_t last_ms;     /* The end of its archive. */
+};
+
+static enum status add_chain(struct cli *cli, struct repository *repository, const char *base,
+                             const struct catalog *catalog, void *data)
+{
+    struct ancestor *ancestor = data;
+    const uint64_t last_ms = retention_last_time_ms(catalog);
+
+    (void)cli;
+    (void)repository;
+    (void)base;
+    ancestor->last_ms = last_ms > ancestor->last_ms ? last_ms : ancestor->last_ms;
+    if (catalog->has_parent) {
+        memcpy(ancestor->parent, catalog->parent.old_base, IDENTITY_CLUSTER_BYTES);
+        ancestor->restored_ms = catalog->parent.time_ms;
+    }
+    return STATUS_OK;
+}
+
+static enum cli_exit read_ancestor(struct cli *cli, struct repository *repository,
+                                   const struct cli_archive *archive, const char *id,
+                                   struct ancestor *ancestor)
+{
+    const struct cli_archive only = {.options.cluster_id = id, .keys = archive->keys};
+
+    *ancestor = (struct ancestor){.last_ms = 0};
+    memcpy(ancestor->id, id, IDENTITY_CLUSTER_BYTES);
+    return cli_archive_each_chain(cli, repository, &only, add_chain, ancestor);
+}
+
+static bool began_after(const char *cluster_id, uint64_t time_ms)
+{
+    return uuid_time_ms(slice_of_string(cluster_id)) > time_ms;
+}
+
+static bool leads_to_parent(const struct ancestor *ancestor, uint64_t time_ms)
+{
+    return ancestor->parent[0] != '\0' && began_after(ancestor->id, time_ms);
+}
+
+static enum cli_exit follow_parents(struct cli *cli, struct repository *repository,
+                                    const struct cli_archive *archive,
+                                    char cluster_id[IDENTITY_CLUSTER_BYTES + 1])
+{
+    const uint64_t time_ms = archive->options.to_time_ms;
+    struct ancestor chosen;
+    struct ancestor earlier;
+    enum cli_exit code = read_ancestor(cli, repository, archive, cluster_id, &chosen);
+
+    if (code != CLI_OK) {
+        return code == CLI_NOT_FOUND ? CLI_OK : code; /* The restore lists the other clusters. */
+    }
+    for (unsigned i = 0; i < MAX_ANCESTORS && leads_to_parent(&chosen, time_ms); i++) {
+        code = read_ancestor(cli, repository, archive, chosen.parent, &earlier);
+        if (code == CLI_NOT_FOUND) {
+            cli_warn("that time is before an earlier restore, but this repository has no archive "
+                     "of the earlier cluster %s",
+                     chosen.parent);
+            break;
+        }
+        if (code != CLI_OK) {
+            return code;
+        }
+        /* The time in an id can come from a wrong clock, so the archive must confirm it. */
+        if (earlier.last_ms < time_ms && !leads_to_parent(&earlier, time_ms)) {
+            if (earlier.last_ms <= chosen.restored_ms) {
+                break; /* Both clusters have the same state for that time. */
+            }
+            return cli_fail(cli, CLI_USAGE,
+                            "that time is before an earlier restore, and after the end of the old "
+                            "cluster's archive. For its newest point, add --cluster %s --latest; "
+                            "for the later cluster, add --cluster %s",
+                            earlier.id, chosen.id);
+        }
+        chosen = earlier;
+    }
+    memcpy(cluster_id, chosen.id, sizeof chosen.id);
+    return CLI_OK;
+}
+
+enum cli_exit cli_lineage_choose(struct cli *cli, const char *url,
+                                 char cluster_id[IDENTITY_CLUSTER_BYTES + 1])
+{
+    struct repository *repository;
+    struct cli_archive archive;
+    enum cli_exit code = cli_archive_begin(cli, url, &archive);
+
+    if (code == CLI_OK && began_after(cluster_id, archive.options.to_time_ms)) {
+        code = cli_archive_open_repository(cli, url, &repository);
+        if (code == CLI_OK) {
+            code = follow_parents(cli, repository, &archive, cluster_id);
+            repository_close(repository);
+        }
+    }
+    cli_archive_close(&archive);
+    return code;
+}
