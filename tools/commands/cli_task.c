@@ -10,8 +10,8 @@
 #include "tools/cli/cli_run.h"
 #include "tools/commands/cli_catalog.h"
 
-#define MOST_WAIT_MS 30000u
-#define ANSWER_MS    500u /* For the way of a request and its answer. */
+#define MOST_WAIT_MS 2000u /* The client tries another node after 3 s of silence. */
+#define ANSWER_MS    500u  /* For the way of a request and its answer. */
 
 /* --- Tables --- */
 

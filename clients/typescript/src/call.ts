@@ -155,7 +155,7 @@ async function sendWithRetries<Body>(
   const path = barePathOf(cluster, first)
   const facts: CallFacts = { method: first.method, path, may_be_executed: false, idempotency_key }
   const attempts = new Attempts(cluster, signal, deadline_ms, options.affinity)
-  const end = now() + deadline_ms + (first.wait_ms ?? 0)
+  const end = now() + deadline_ms + (first.extension_ms ?? first.wait_ms ?? 0)
   const gate = gateOf(cluster, first, options)
   let failure: Failure | undefined
   // The deadline can interrupt the last attempt, and its timeout must not hide why the others failed.

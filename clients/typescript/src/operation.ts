@@ -15,6 +15,8 @@ export interface Operation {
   body?: string | Uint8Array
   /** How long the node may wait before it answers. */
   wait_ms?: number
+  /** Extends the call's deadline in place of `wait_ms`. */
+  extension_ms?: number
 }
 
 export function withQuery(path: string, query: Query): string {

@@ -19,6 +19,7 @@ import type {
   WriteOptions,
 } from './types.js'
 
+const SHORTEST_WAIT_MS = 2000
 const LONGEST_WAIT_MS = 30_000
 
 export interface TaskFilters extends ListOptions {
@@ -106,10 +107,14 @@ export class Tasks {
   async wait<Result = unknown>(id: string, options: WaitOptions = {}): Promise<Task<unknown, Result>> {
     const path = pathOf('tasks', id)
     is.object({ wait_ms: is.limit_ms, ...is.CALL })(options, 'options')
-    const end = now() + (options.wait_ms ?? Infinity)
+    const began = now()
+    const end = began + (options.wait_ms ?? Infinity)
     for (;;) {
-      const wait_ms = Math.ceil(Math.min(Math.max(end - now(), 0), LONGEST_WAIT_MS))
-      const task = await bodyOf<Task<unknown, Result>>(this.#scope, { ...read(path, { wait_ms }), wait_ms }, options)
+      // A frozen node is noticed only after `wait_ms`. So that starts small, and grows to keep long waits cheap.
+      const extension_ms = Math.min(Math.max(end - now(), 0), LONGEST_WAIT_MS)
+      const wait_ms = Math.ceil(Math.min(Math.max((now() - began) / 2, SHORTEST_WAIT_MS), extension_ms))
+      const operation = { ...read(path, { wait_ms }), wait_ms, extension_ms }
+      const task = await bodyOf<Task<unknown, Result>>(this.#scope, operation, options)
       if (hasEnded(task) || now() >= end) return task
     }
   }

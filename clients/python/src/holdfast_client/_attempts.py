@@ -259,7 +259,7 @@ class Call(Attempts):
         self._fence = scope.fence
         self._options = options
         self._deadline_ms: float = given(options, "deadline_ms", scope.cluster.deadline_ms)
-        self.end = now() + self._deadline_ms + operation.wait_ms
+        self.end = now() + self._deadline_ms + (operation.extension_ms or operation.wait_ms)
         # If the node is frozen, there must be time left for another.
         self._most_patience_ms = min(self._most_patience_ms, self._deadline_ms / 2)
         self._last_failure: Failure | None = None

@@ -28,6 +28,8 @@ class Operation:
     is_json: bool = True
     wait_ms: float = 0
     """How long the node may wait before it answers."""
+    extension_ms: float = 0
+    """Extends the call's deadline in place of `wait_ms`."""
     or_skip: bool = False
     queue: QueueName | None = "calls"
     """Where it waits if many requests are in flight. With None, its sender limits their number."""

@@ -512,7 +512,7 @@ static void a_task_is_waited_for_until_it_has_ended(void **state)
     cli_assert_request(server, 0, "POST /v1/namespaces/default/tasks HTTP/1.1\r\n",
                        "{\"tasks\":[{\"agent_id\":\"a\",\"id\":\"t\",\"payload\":1e400}]}");
     assert_int_equal(cli_call(f, "task", "get", "t", "--wait", NULL), CLI_OK);
-    cli_assert_request(server, 2, "GET /v1/namespaces/default/tasks/t?wait_ms=", "");
+    cli_assert_request(server, 2, "GET /v1/namespaces/default/tasks/t?wait_ms=2000 ", "");
     assert_non_null(strstr(cli_output(f), "succeeded"));
     assert_non_null(strstr(cli_output(f), "1e400"));
 }

@@ -17,6 +17,7 @@ from .call import call, call_unless_absent
 from .rows import AsyncRows
 from .transaction import AsyncTransaction
 
+SHORTEST_WAIT_MS = 2000
 LONGEST_WAIT_MS = 30_000
 FILTERS = {
     "agent_id": check.id,
@@ -67,10 +68,14 @@ class AsyncTasks:
         path = build.path_of("tasks", id)
         check.limit_ms(wait_ms, "wait_ms")
         check.keywords(options, check.CALL)
-        end = now() + wait_ms
+        began = now()
+        end = began + wait_ms
         while True:
-            part_ms = math.ceil(min(max(end - now(), 0), LONGEST_WAIT_MS))
-            operation = replace(read(path, wait_ms=part_ms), wait_ms=part_ms)
+            # A frozen node is noticed only after `part_ms`. So that starts small, and grows to keep
+            # long waits cheap.
+            most_ms = min(max(end - now(), 0), LONGEST_WAIT_MS)
+            part_ms = math.ceil(min(max((now() - began) / 2, SHORTEST_WAIT_MS), most_ms))
+            operation = replace(read(path, wait_ms=part_ms), wait_ms=part_ms, extension_ms=most_ms)
             task = load(TaskRow, (await call(self._scope, operation, options)).body)
             if task.status not in ("queued", "running") or has_passed(end):
                 return task
