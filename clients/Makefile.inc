@@ -85,10 +85,13 @@ clients_tests = \
 	clients/typescript/test/full/ai-durable.test.js \
 	clients/typescript/test/full/ai-express.test.js \
 	clients/typescript/test/full/ai-failures.test.js \
+	clients/typescript/test/full/ai-long.test.js \
 	clients/typescript/test/full/ai-model.test.js \
 	clients/typescript/test/full/ai-outages.test.js \
 	clients/typescript/test/full/ai-pages.test.js \
+	clients/typescript/test/full/ai-python.test.js \
 	clients/typescript/test/full/ai-silence.test.js \
+	clients/typescript/test/full/ai-stops.test.js \
 	clients/typescript/test/full/ai-versions.test.js \
 	clients/typescript/test/full/ai.test.js \
 	clients/typescript/test/full/busy-worker.test.js \
@@ -113,6 +116,7 @@ clients_tests = \
 	clients/typescript/test/full/moving-jobs.test.js \
 	clients/typescript/test/full/moving-stores.test.js \
 	clients/typescript/test/full/networks.test.js \
+	clients/typescript/test/full/next.test.js \
 	clients/typescript/test/full/oldest-peers.test.js \
 	clients/typescript/test/full/openai-agents.test.js \
 	clients/typescript/test/full/package.test.js \

@@ -402,6 +402,7 @@ release_tests = \
 	clients/python/tests/full/test_package.py \
 	clients/typescript/test/full/ai-versions.test.js \
 	clients/typescript/test/full/copilotkit.test.js \
+	clients/typescript/test/full/next.test.js \
 	clients/typescript/test/full/oldest-peers.test.js \
 	clients/typescript/test/full/package.test.js \
 	clients/typescript/test/full/runners.test.js \

@@ -118,6 +118,11 @@ class Upload implements DraftSource {
 
 const isBusy = (error: unknown): boolean => error instanceof HoldfastError && error.status === 503 && !isUnserved(error)
 
+const uploads = new WeakMap<object, Upload>()
+
+/** Whether the draft has parts that it will still send, or that no node has acknowledged yet. */
+export const isSending = (draft: Draft): boolean => uploads.get(draft)?.isWanted() ?? false
+
 /** Shows the parts of an event to those who follow the session. It never makes its caller wait or fail. */
 export class Draft<Part = unknown> {
   /** Give the event this id, so that it replaces the draft. */
@@ -129,6 +134,7 @@ export class Draft<Part = unknown> {
     checkOptions(options, 'options')
     this.id = scope.cluster.uuid()
     this.#upload = new Upload(scope, sessionPath, this.id, options)
+    uploads.set(this, this.#upload)
   }
 
   /** All that were added, whether or not they were sent. */

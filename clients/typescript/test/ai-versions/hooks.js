@@ -5,7 +5,7 @@ const ALIASES = new Map([
 ])
 // Each major version of the SDK has its own providers' packages. The client's own are those of the oldest.
 if (process.env.AI_SDK === 'newest')
-  for (const name of ['anthropic', 'openai']) ALIASES.set(`@ai-sdk/${name}`, `ai-${name}-newest`)
+  for (const name of ['anthropic', 'google', 'openai']) ALIASES.set(`@ai-sdk/${name}`, `ai-${name}-newest`)
 
 export function resolve(specifier, context, next) {
   const alias = ALIASES.get(specifier)

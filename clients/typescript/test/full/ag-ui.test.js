@@ -9,6 +9,7 @@ import { lastValueFrom, toArray } from 'rxjs'
 import { App, BREAK, call, fail, interrupt, never, result, say, textsOf } from '../lib/ag-ui.js'
 import { Cluster, takePort, until } from '../lib/cluster.js'
 import { ODD_NAMES, erase, gate } from '../lib/integrations.js'
+import { RELEASE_0_7, importRelease } from '../lib/releases.js'
 
 const cluster = await Cluster.start({ size: 1 })
 const INTERRUPTED = 'The call was interrupted. It may have been executed.'
@@ -331,7 +332,10 @@ test('an approval is sent again after a refused connection', async (t) => {
   const app = await App.start(t, cluster, { hasWorker: false })
   const closed = `http://127.0.0.1:${await takePort()}/`
   const urlOf = ({ payload, attempt }) => (payload.resume?.length && attempt === 1 ? closed : app.url)
-  const worker = app.hf.worker('assistant', runWith(({ task }) => new HttpAgent({ url: urlOf(task) })))
+  const worker = app.hf.worker(
+    'assistant',
+    runWith(({ task }) => new HttpAgent({ url: urlOf(task) })),
+  )
   t.after(() => worker.close())
   app.script = ({ resume }) => (resume ? [result('pay', 'paid'), say('Done')] : [call('pay'), interrupt('i', 'pay')])
   const page = app.page()
@@ -438,3 +442,46 @@ for (const [name, events] of Object.entries({ 'a tool result': tool('read'), 'th
     await assert.rejects(app.page().ask('B'), /409.*the chat is full/s)
   })
 }
+
+test('a growing state and a large result arrive before the end, and a route of 0.7.0 ends with them', async (t) => {
+  const app = await App.start(t, cluster)
+  const released = await importRelease(cluster.directory, RELEASE_0_7, 'ag-ui')
+  const oldHf = new released.Holdfast({ endpoints: cluster.endpoints, namespace: app.hf.namespace })
+  app.routes.push(await app.listen(released.expressAguiHandler(oldHf, { agent_id: 'assistant', user: () => 'ada' })))
+  const [end, line, output] = [gate(), 'some words in a line', 'word '.repeat(60_000)]
+  const stateOf = (lines) => ({ document: line.repeat(lines), done: false })
+  const states = Array.from({ length: 600 }, (_, i) => ({ type: 'STATE_SNAPSHOT', snapshot: stateOf(i + 1) }))
+  app.script = () => [...states, call('read'), result('read', output), say('written', () => end)]
+  const [page, old] = [app.page(), app.page({ route: 2 })]
+  const asking = page.ask('A')
+  await page.shows('written')
+  assert.deepEqual(
+    page.events.filter(({ snapshot }) => snapshot?.document),
+    states,
+  )
+  const following = old.send()
+  await until(() => old.state.document)
+  end.open()
+  await Promise.all([asking, following])
+  await app.assertTexts([page, old], ['A', 'read()', output, 'written'])
+})
+
+test('reasoning keeps its place after a stop, and during the next run', async (t) => {
+  const app = await App.start(t, cluster)
+  const think = (messageId) => [
+    { type: 'REASONING_MESSAGE_START', messageId, role: 'reasoning' },
+    { type: 'REASONING_MESSAGE_CONTENT', messageId, delta: 'Hm.' },
+    { type: 'REASONING_MESSAGE_END', messageId },
+  ]
+  app.script = (_, number) => [think(`r${number}`), number === 2 ? say('So far', never) : say('Fine')]
+  const page = app.page()
+  await page.ask('A')
+  const asking = page.ask('B')
+  await page.shows('So far')
+  await app.request('DELETE', '?chat=chat')
+  await asking
+  const texts = ['A', 'Hm.', 'Fine', 'B', 'Hm.', 'So far']
+  await app.assertTexts(page, texts)
+  await page.ask('C')
+  await app.assertTexts(page, [...texts, 'C', 'Hm.', 'Fine'])
+})

@@ -1,11 +1,7 @@
 // What pages can do to a chat of holdfast-client/ai, with the current transport and with the released one.
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
-import { symlinkSync } from 'node:fs'
-import { join } from 'node:path'
 import { test } from 'node:test'
 
-import { build } from 'esbuild'
 import * as current from 'holdfast-client/ai'
 
 import { App, callIn, decide, never, photo } from '../lib/ai-app.js'
@@ -13,23 +9,13 @@ import { Page, textOf } from '../lib/ai-chat.js'
 import { calls, overloaded, text, toolOf } from '../lib/ai-model.js'
 import { Cluster, until } from '../lib/cluster.js'
 import { gate } from '../lib/integrations.js'
-import { PACKAGE, TOP } from '../lib/project.js'
+import { importRelease } from '../lib/releases.js'
 
 const cluster = await Cluster.start({ size: 1 })
 const hf = cluster.client({ onError() {} })
 const MIB = 1024 * 1024
 
-async function importRelease(commit) {
-  const { directory } = cluster
-  const input = execFileSync('git', ['-C', TOP, 'archive', `${commit}:clients/typescript/src`])
-  execFileSync('tar', ['-x', '-C', directory], { input })
-  symlinkSync(join(PACKAGE, 'node_modules'), join(directory, 'node_modules'))
-  const outfile = join(directory, 'released.mjs')
-  await build({ entryPoints: [join(directory, 'ai/index.ts')], bundle: true, format: 'esm', external: ['ai'], outfile })
-  return import(outfile)
-}
-
-const released = await importRelease('10d54b33')
+const released = await importRelease(cluster.directory, '10d54b33')
 const messageOf = (id, role) => ({ id, role, parts: [{ type: 'text', text: id }] })
 
 /** Waits until the page has these texts, and checks that the log has them too. */

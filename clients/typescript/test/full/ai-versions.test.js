@@ -10,6 +10,8 @@ import { needsNode } from '../lib/integrations.js'
 import { PACKAGE } from '../lib/project.js'
 
 const FILES = ['ai', 'ai-durable', 'ai-express', 'ai-failures', 'ai-model', 'ai-outages', 'ai-pages']
+// These take long, and the pinned version covers version 6.
+const ONLY_NEWEST = ['ai-long', 'ai-stops']
 const hooks = new URL('../ai-versions/hooks.js', import.meta.url)
 const manifestOf = (folder) => JSON.parse(readFileSync(join(PACKAGE, folder, 'package.json')))
 const versionOf = (end) => manifestOf(`test/ai-versions/node_modules/ai-${end}`).version
@@ -19,7 +21,7 @@ test('the tested versions are the ends of the declared range', () => {
 })
 
 for (const end of ['oldest', 'newest']) {
-  for (const file of FILES) {
+  for (const file of end === 'newest' ? [...FILES, ...ONLY_NEWEST] : FILES) {
     test(`${file} with ai ${versionOf(end)}`, { skip: end === 'newest' && needsNode(20) }, () => {
       const flags = [`--experimental-loader=${hooks}`]
       const env = { ...process.env, AI_SDK: end, HOLDFAST_TEST_ROUNDS: '0' } // The pinned version gets the long runs.

@@ -421,6 +421,9 @@ test('the types check in a strict project, and the entry loads as ESM, as Common
   for (const name of ['usage.mts', 'usage.cts'])
     project.write(name, readFileSync(join(PACKAGE, 'test/full/ai-usage.ts')))
   await project.run('tsc --strict --skipLibCheck --target es2022 --module nodenext usage.mts usage.cts')
+  project.write('next.ts', readFileSync(join(PACKAGE, 'test/full/ai-next-usage.ts')))
+  const next = '--target es2017 --lib dom,dom.iterable,esnext --module esnext --moduleResolution bundler'
+  await project.run(`tsc --noEmit --strict --skipLibCheck --typeRoots none ${next} next.ts`)
   assert.equal(await project.run('node usage.mjs && node usage.cjs'), '401\n401\n')
   await project.run('esbuild usage.mjs --bundle --platform=browser --outfile=page.js')
 })

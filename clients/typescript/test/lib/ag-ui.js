@@ -84,8 +84,8 @@ export class App {
       task: { backoff_ms: 1 },
       ...options,
     }
-    app.routes = await Promise.all([0, 1].map(() => app.#listen(expressAguiHandler(app.hf, settings))))
-    app.url = await app.#listen((request, response) => app.#run(request, response))
+    app.routes = await Promise.all([0, 1].map(() => app.listen(expressAguiHandler(app.hf, settings))))
+    app.url = await app.listen((request, response) => app.#run(request, response))
     if (hasWorker) app.work()
     return app
   }
@@ -117,7 +117,7 @@ export class App {
     }
   }
 
-  async #listen(handler) {
+  async listen(handler) {
     const server = createServer(KEEP_IDLE, handler).listen(0, '127.0.0.1')
     await once(server, 'listening')
     this.t.after(() => stopServer(server))

@@ -1,0 +1,165 @@
+// A chat with a reasoning model continues after a stop, with the real packages of three providers.
+// Needs Node.js 20.
+import assert from 'node:assert/strict'
+import { describe, test } from 'node:test'
+
+import { convertToModelMessages, stepCountIs, streamText } from 'ai'
+import * as current from 'holdfast-client/ai'
+
+import { App, never } from '../lib/ai-app.js'
+import { textOf } from '../lib/ai-chat.js'
+import { toolOf } from '../lib/ai-model.js'
+import { Cluster, until } from '../lib/cluster.js'
+import { gate } from '../lib/integrations.js'
+import { SERVICES, startService } from '../lib/reasoning-services.js'
+import { RELEASE_0_7, importRelease } from '../lib/releases.js'
+
+const cluster = await Cluster.start({ size: 1 })
+const hf = cluster.client({ onError() {} })
+const released = await importRelease(cluster.directory, RELEASE_0_7)
+const releasedHf = new released.Holdfast({ endpoints: cluster.endpoints, onError() {} })
+
+/** A chat whose next answer can be interrupted after any chunk. A response counts as ended once its step has. */
+class ReasoningApp extends App {
+  needsApproval = false
+  /** Gets the number of chunks so far, and the last one. Returns the errors to insert. */
+  afterChunk = () => []
+
+  static async start(t, name, version = current) {
+    const app = Object.assign(new ReasoningApp(t, hf), { service: await startService(t, name) })
+    if (version !== current) await app.switchTo(version)
+    return app
+  }
+
+  async switchTo(version) {
+    await this.worker.close()
+    this.isReleased = version !== current
+    const handler = version.answerWith((context) => this.generate(context))
+    this.worker = (version === current ? hf : releasedHf).worker(this.id, handler, { grace_ms: 0 })
+  }
+
+  async *generate({ messages, signal, onError }) {
+    const { settings, requests, store } = this.service
+    const chunks = streamText({
+      ...settings,
+      tools: { ...settings.tools, look: toolOf(() => 'seen', { needsApproval: this.needsApproval }) },
+      messages: await convertToModelMessages(messages, { ignoreIncompleteToolCalls: true }),
+      // A tool loop sends its next request only after the test has seen the end of the last response.
+      prepareStep: ({ stepNumber }) => (stepNumber > 0 ? stepEnded.then(() => undefined) : undefined),
+      stopWhen: stepCountIs(3),
+      maxRetries: 0,
+      abortSignal: signal,
+      onError,
+    }).toUIMessageStream({ onError: (error) => error.message })
+    const stepEnded = gate()
+    let count = 0
+    let hasFailed = false
+    for await (const chunk of chunks) {
+      // For a chat of 0.7.0, the worker assumes that a response with a complete tool call has ended.
+      const hasCall = this.isReleased && chunk.type === 'tool-input-available' && !chunk.providerExecuted
+      if (hasCall || (chunk.type === 'finish-step' && !hasFailed)) store(requests.length)
+      yield chunk
+      const errors = await this.afterChunk(++count, chunk)
+      hasFailed ||= errors.length > 0
+      yield* errors
+      if (chunk.type === 'finish-step') stepEnded.open()
+    }
+  }
+
+  /** Returns the page, or undefined if the answer has fewer chunks. */
+  async stopAfter(number) {
+    const page = await this.open()
+    const reached = gate()
+    this.afterChunk = (count) => (count === number ? never(reached.open(true)) : [])
+    const hasReached = await Promise.race([reached, page.sendMessage({ text: 'look' })])
+    this.afterChunk = () => []
+    if (!hasReached) return assert.ifError(page.error)
+    await page.stop()
+    assert.equal((await this.task(1)).status, 'cancelled')
+    return this.open()
+  }
+}
+
+async function assertAnswers(page, message = { text: 'next' }) {
+  await page.sendMessage(message ?? undefined)
+  assert.ifError(page.error)
+  assert.match(textOf(page.lastMessage), /Fine\.$/)
+}
+
+/** Calls `check` in a subtest for each chunk of an answer, and returns their number. */
+async function forEachStop(t, name, version, check) {
+  for (let number = 1, isOver = false; ; number++) {
+    await t.test(`after chunk ${number}`, async (t) => {
+      const app = await ReasoningApp.start(t, name, version)
+      const page = await app.stopAfter(number)
+      if (page === undefined) isOver = true
+      else await check(app, page)
+    })
+    if (isOver) return number - 1
+  }
+}
+
+function testService(name) {
+  test(`${name}: after a stop at each chunk, the next message is answered with the partial text`, async (t) => {
+    const stops = await forEachStop(t, name, current, async (app, page) => {
+      const kept = structuredClone(page.messages)
+      await assertAnswers(page)
+      await assertAnswers(page)
+      assert.deepEqual(page.messages.slice(0, kept.length), kept)
+      const prompt = JSON.stringify(app.service.requests.at(-2))
+      if (textOf(kept[1])) assert.match(prompt, /Fine\.|"msg_1"/)
+      if (JSON.stringify(kept).includes('"seen"')) assert.match(prompt, /seen/)
+    })
+    assert.ok(stops >= 20, `${stops} chunks`)
+  })
+
+  test(`${name}: after a stop at each chunk, the answer can be continued`, async (t) => {
+    await forEachStop(t, name, current, async (_, page) => {
+      await assertAnswers(page, null)
+      await assertAnswers(page)
+    })
+  })
+
+  test(`${name}: each chat that 0.7.0 has stopped works again`, async (t) => {
+    let broken = 0
+    await forEachStop(t, name, released, async (app, page) => {
+      await page.sendMessage({ text: 'next' })
+      if (page.error) broken++
+      await app.switchTo(current)
+      await assertAnswers(page)
+    })
+    t.diagnostic(`0.7.0 has broken ${broken} chats`)
+    if (name !== 'google') assert.ok(broken > 0)
+  })
+
+  test(`${name}: a response that fails after its tool call is continued`, async (t) => {
+    const app = await ReasoningApp.start(t, name)
+    app.afterChunk = (_, { output }) => (output === 'seen' ? [{ type: 'error', errorText: 'overloaded' }] : [])
+    const page = await app.open(['look'])
+    await until(() => page.error || (page.status === 'ready' && textOf(page.lastMessage) === 'Fine.Fine.'))
+    await assertAnswers(page)
+  })
+
+  test(`${name}: a chat continues after the token limit was reached during reasoning`, async (t) => {
+    await assertAnswers(await (await ReasoningApp.start(t, name)).open(['think']))
+  })
+
+  test(`${name}: without a stop, the provider gets the same requests as from 0.7.0`, async (t) => {
+    const requests = []
+    for (const version of [current, released]) {
+      const app = await ReasoningApp.start(t, name, version)
+      const page = await app.open(['hello', 'look'])
+      app.needsApproval = true
+      await page.sendMessage({ text: 'look' })
+      await page.addToolApprovalResponse({ id: page.lastMessage.parts.at(-1).approval.id, approved: true })
+      await until(() => page.error || (page.status === 'ready' && textOf(page.lastMessage) === 'Fine.Fine.'))
+      await assertAnswers(page)
+      // Google's package makes up the ids of calls.
+      requests.push(JSON.stringify(app.service.requests).replace(/"id":"\w{16}"/g, ''))
+    }
+    assert.equal(requests[0], requests[1])
+  })
+}
+
+// The tests mostly wait, so they run at the same time.
+describe('reasoning models', { concurrency: 6 }, () => SERVICES.forEach(testService))
