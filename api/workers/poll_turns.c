@@ -7,16 +7,18 @@
 
 #include "base/core/memory.h"
 
-#define PLACES     1024u
-#define ROUNDS     64u /* Of one revision that are told apart. */
-#define TAKEN_BITS 16u
-#define MOST_TAKEN ((1u << TAKEN_BITS) - 1)
+#define PLACES      1024u
+#define ROUNDS      64u /* Of one revision that are told apart. */
+#define LEAST_ALONE 32u /* A node goes alone so often, however long that takes. */
+#define TAKEN_BITS  16u
+#define MOST_TAKEN  ((1u << TAKEN_BITS) - 1)
 
 /* In each place a mark of the agent and the revision, and in its last bits how many tasks are taken
  * on. */
 struct poll_turns {
     atomic_uint_least64_t places[PLACES];
     atomic_uint_least64_t alone_until_ms[PLACES]; /* Agents that share one, share the mistake. */
+    atomic_uint times_alone[PLACES];              /* Up to LEAST_ALONE. */
 };
 
 struct poll_turns *poll_turns_new(void)
@@ -80,15 +82,35 @@ uint32_t poll_turn_take(const struct poll_turn *turn, uint32_t n_ready, uint32_t
     return n;
 }
 
-void poll_turn_note_alone(const struct poll_turn *turn, uint64_t until_ms)
+static void set_alone(const struct poll_turn *turn, uint64_t until_ms, unsigned times)
 {
     if (turn->turns != NULL) {
-        atomic_store(&turn->turns->alone_until_ms[hash_of(turn) % PLACES], until_ms);
+        const uint64_t place = hash_of(turn) % PLACES;
+
+        atomic_store(&turn->turns->alone_until_ms[place], until_ms);
+        atomic_store(&turn->turns->times_alone[place], times);
     }
 }
 
-uint64_t poll_turn_alone_until(const struct poll_turn *turn)
+void poll_turn_note_alone(const struct poll_turn *turn, uint64_t until_ms)
 {
-    return turn->turns == NULL ? 0
-                               : atomic_load(&turn->turns->alone_until_ms[hash_of(turn) % PLACES]);
+    set_alone(turn, until_ms, 0);
+}
+
+void poll_turn_note_others(const struct poll_turn *turn)
+{
+    set_alone(turn, 0, LEAST_ALONE);
+}
+
+bool poll_turn_go_alone(const struct poll_turn *turn, uint64_t now_ms)
+{
+    const uint64_t place = hash_of(turn) % PLACES;
+    atomic_uint *times;
+
+    if (turn->turns == NULL) {
+        return false;
+    }
+    times = &turn->turns->times_alone[place];
+    return (atomic_load(times) < LEAST_ALONE && atomic_fetch_add(times, 1) < LEAST_ALONE) ||
+           now_ms < atomic_load(&turn->turns->alone_until_ms[place]);
 }

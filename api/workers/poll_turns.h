@@ -6,6 +6,7 @@
 #ifndef HOLDFAST_API_POLL_TURNS_H
 #define HOLDFAST_API_POLL_TURNS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/core/slice.h"
@@ -30,8 +31,14 @@ uint32_t poll_turn_taken(const struct poll_turn *turn);
 /* Of @n_ready tasks, take on as many as @wanted; gives how many are left for that. */
 uint32_t poll_turn_take(const struct poll_turn *turn, uint32_t n_ready, uint32_t wanted);
 
-/* No other node goes for tasks of the agent, as it seems, until a time in milliseconds. */
+/* The other nodes have not taken a task that was left to them, or a poll has found its task taken.
+ */
 void poll_turn_note_alone(const struct poll_turn *turn, uint64_t until_ms);
-uint64_t poll_turn_alone_until(const struct poll_turn *turn);
+void poll_turn_note_others(const struct poll_turn *turn);
+
+/* Should this node try to take all ready tasks, instead of sharing them with the other nodes? That
+ * holds for the first calls, which it counts, and again after poll_turn_note_alone(), then also
+ * until its time. Without a limit, a node that always wins would never learn of the others. */
+bool poll_turn_go_alone(const struct poll_turn *turn, uint64_t now_ms);
 
 #endif

@@ -291,7 +291,7 @@ void polls_wait_again(struct poll *poll, const struct poll_operation *given, str
     if (poll->has_gone) { /* Somebody else got it. */
         poll->has_gone = false;
         turn = turn_of(poll->agent);
-        poll_turn_note_alone(&turn, 0);
+        poll_turn_note_others(&turn);
     }
     leave(poll->agent, LEFT_MS);
 }
@@ -423,7 +423,8 @@ static void leave_to_nodes(struct polled_agent *agent, uint64_t first)
     leave(agent, SHARED_MS);
 }
 
-/* How many of the tasks that are ready are for this node to go for now. */
+/* How many of the ready tasks this node tries to take now. It leaves the rest to the other nodes.
+ */
 static uint32_t count_own(struct polled_agent *agent, const struct poll_turn *turn,
                           const struct ready_view *ready)
 {
@@ -435,7 +436,7 @@ static uint32_t count_own(struct polled_agent *agent, const struct poll_turn *tu
         poll_turn_note_alone(turn, now_ms + ALONE_MS);
         return ready->n_tasks;
     }
-    if (now_ms < poll_turn_alone_until(turn)) {
+    if (ready->n_tasks == 0 || poll_turn_go_alone(turn, now_ms)) {
         return ready->n_tasks;
     }
     n = poll_share(api_node_status(thread), agent->changed, ready->n_tasks);

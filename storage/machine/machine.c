@@ -32,6 +32,7 @@
 #include "storage/schema/origin.h"
 #include "storage/state/change.h"
 #include "storage/state/quota_check.h"
+#include "storage/tasks/held.h"
 
 #define LOCAL_MACHINE   "machine"
 #define MACHINE_VERSION 1
@@ -364,13 +365,17 @@ static enum status execute_whole(struct machine *machine, const struct command *
     uint64_t outage_waits = execution->outage_waits;
     struct operation_result refusal;
     enum status status;
+    enum status saved;
 
     memcpy(tasks_ended, execution->tasks_ended, sizeof tasks_ended);
     execution->has_no_room_for_answer =
         command->ns.size > 0 &&
         !quota_has_room_for_answer(execution, answer_bytes(machine, command));
     txn_mark(machine->txn);
+    held_begin_command(execution);
     status = execute_operations(machine, command, refused);
+    saved = held_end_command(execution, status == STATUS_OK && !*refused);
+    status = status == STATUS_OK ? saved : status;
     if (status != STATUS_OK) {
         return status; /* The whole transaction is given up. */
     }

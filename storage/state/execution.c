@@ -159,5 +159,6 @@ void execution_close(struct execution *execution)
     buffer_close(&execution->scratch);
     buffer_close(&execution->changes);
     buffer_close(&execution->ns_record);
+    buffer_close(&execution->held.ids);
     execution_forget(execution);
 }

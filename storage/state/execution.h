@@ -41,6 +41,16 @@ struct agent_tally {
     struct agent_counts stored; /* To see whether they changed. */
 };
 
+/* The list of held tasks that the current command has changed last (storage/tasks/held.h). */
+struct held_copy {
+    bool is_in_command; /* Otherwise each change is written at once. */
+    uint64_t epoch;     /* Of the registration; 0: there is no copy. */
+    uint64_t namespace_id;
+    bool is_stored; /* The list has a record. */
+    struct buffer ids;
+    size_t start; /* The bytes of @ids before it are unused. */
+};
+
 /* Small commands can read and write large values, and all that an entry writes stays in memory
  * until its end. So execution counts the work of an entry: the items that it reads and writes, the
  * states of sessions that it merges, the events that it decompresses, its results, and a fixed
@@ -75,6 +85,7 @@ struct execution {
     struct namespace_row ns;
     struct namespace_counters counters;
     struct agent_tally tally; /* See storage/tasks/agent.h. */
+    struct held_copy held;
 
     /* Where a row for the result is encoded: operation_result.row borrows from it. Cleared by the
      * machine before each operation. */

@@ -2,6 +2,8 @@
  * there is none */
 #include "storage/tasks/held.h"
 
+#include <string.h>
+
 #include "base/core/check.h"
 #include "base/core/wire.h"
 #include "storage/schema/keys.h"
@@ -35,61 +37,150 @@ bool held_next(struct slice *walk, struct slice *id)
     return !reader.failed;
 }
 
-enum status held_add(struct txn *txn, uint64_t epoch, uint64_t namespace_id, struct slice id)
+/* Generated ids have the same beginning, so the last byte tells most of them apart. */
+static bool is_same_id(struct slice a, struct slice b)
 {
-    struct key key = key_held_tasks(epoch);
-    struct buffer payload = BUFFER_EMPTY;
-    struct held_tasks held;
-    enum status status = held_read(txn, epoch, &held);
+    return a.size == b.size && (a.size == 0 || a.data[a.size - 1] == b.data[b.size - 1]) &&
+           slice_equals(a, b);
+}
 
-    if (status == STATUS_OK) {
-        CHECK(held.namespace_id == 0 || held.namespace_id == namespace_id);
-        wire_put_u64(&payload, namespace_id);
-        buffer_append_slice(&payload, held.ids);
-        wire_put_bytes(&payload, id);
-        status = txn_put(txn, key_slice(&key), buffer_slice(&payload));
+/* --- The copy --- */
+
+static struct slice ids_of(const struct held_copy *copy)
+{
+    return slice_from(buffer_slice(&copy->ids), copy->start);
+}
+
+static void discard_copy(struct held_copy *copy)
+{
+    copy->epoch = 0;
+    copy->start = 0;
+    buffer_clear(&copy->ids);
+}
+
+static enum status save_copy(struct execution *execution)
+{
+    struct held_copy *copy = &execution->held;
+    struct buffer payload = BUFFER_EMPTY;
+    enum status status = STATUS_OK;
+    struct key key;
+
+    if (copy->epoch == 0) {
+        return STATUS_OK;
     }
-    buffer_close(&payload);
+    key = key_held_tasks(copy->epoch);
+    if (ids_of(copy).size > 0) {
+        wire_put_u64(&payload, copy->namespace_id);
+        buffer_append_slice(&payload, ids_of(copy));
+        status = txn_put(execution->txn, key_slice(&key), buffer_slice(&payload));
+        buffer_close(&payload);
+    } else if (copy->is_stored) {
+        status = txn_delete(execution->txn, key_slice(&key));
+    }
+    discard_copy(copy);
     return status;
 }
 
-enum status held_remove(struct txn *txn, uint64_t epoch, struct slice id)
+/* Save the copy of another list, if there is one, and copy the list of @epoch. */
+static enum status load_copy(struct execution *execution, uint64_t epoch)
 {
-    struct key key = key_held_tasks(epoch);
-    struct buffer payload = BUFFER_EMPTY;
+    struct held_copy *copy = &execution->held;
     struct held_tasks held;
-    struct slice walk;
-    struct slice other;
-    bool was_there = false;
-    enum status status = held_read(txn, epoch, &held);
+    enum status status;
+
+    if (copy->epoch == epoch) {
+        return STATUS_OK;
+    }
+    status = save_copy(execution);
+    if (status == STATUS_OK) {
+        status = held_read(execution->txn, epoch, &held);
+    }
+    if (status == STATUS_OK) {
+        copy->epoch = epoch;
+        copy->namespace_id = held.namespace_id;
+        copy->is_stored = held.ids.size > 0;
+        buffer_append_slice(&copy->ids, held.ids);
+    }
+    return status;
+}
+
+static enum status end_change(struct execution *execution)
+{
+    return execution->held.is_in_command ? STATUS_OK : save_copy(execution);
+}
+
+void held_begin_command(struct execution *execution)
+{
+    execution->held.is_in_command = true;
+}
+
+enum status held_end_command(struct execution *execution, bool is_accepted)
+{
+    execution->held.is_in_command = false;
+    if (is_accepted) {
+        return save_copy(execution);
+    }
+    discard_copy(&execution->held);
+    return STATUS_OK;
+}
+
+enum status held_read_latest(struct execution *execution, uint64_t epoch, struct held_tasks *held)
+{
+    const enum status status = execution->held.epoch == epoch ? save_copy(execution) : STATUS_OK;
+
+    *held = (struct held_tasks){0};
+    return status == STATUS_OK ? held_read(execution->txn, epoch, held) : status;
+}
+
+enum status held_add(struct execution *execution, uint64_t epoch, uint64_t namespace_id,
+                     struct slice id)
+{
+    struct held_copy *copy = &execution->held;
+    const enum status status = load_copy(execution, epoch);
 
     if (status != STATUS_OK) {
         return status;
     }
-    wire_put_u64(&payload, held.namespace_id);
-    walk = held.ids;
-    while (held_next(&walk, &other)) {
-        if (slice_equals(other, id)) {
-            was_there = true;
-        } else {
-            wire_put_bytes(&payload, other);
-        }
-    }
-    if (!was_there) {
-        status = STATUS_CORRUPT;
-    } else if (payload.size == sizeof held.namespace_id) {
-        status = txn_delete(txn, key_slice(&key));
-    } else {
-        status = txn_put(txn, key_slice(&key), buffer_slice(&payload));
-    }
-    buffer_close(&payload);
-    return status;
+    CHECK(ids_of(copy).size == 0 || copy->namespace_id == namespace_id);
+    copy->namespace_id = namespace_id;
+    wire_put_bytes(&copy->ids, id);
+    return end_change(execution);
 }
 
-const struct held_task *held_find(const struct poll_operation *poll, struct slice id)
+enum status held_remove(struct execution *execution, uint64_t epoch, struct slice id)
 {
-    for (uint32_t i = 0; i < poll->n_held; i++) {
-        if (slice_equals(poll->held[i].id, id)) {
+    struct held_copy *copy = &execution->held;
+    const enum status status = load_copy(execution, epoch);
+    const struct slice ids = ids_of(copy);
+    struct slice walk = ids;
+    struct slice other;
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    for (size_t offset = 0; held_next(&walk, &other); offset = ids.size - walk.size) {
+        if (is_same_id(other, id)) {
+            const size_t gap = ids.size - walk.size - offset;
+
+            /* Tasks mostly end in order, so moving the ids before the gap is the least work. */
+            memmove(copy->ids.data + copy->start + gap, ids.data, offset);
+            copy->start += gap;
+            return end_change(execution);
+        }
+    }
+    discard_copy(copy);
+    return STATUS_CORRUPT;
+}
+
+/* --- Polls --- */
+
+const struct held_task *held_find(const struct poll_operation *poll, struct slice id,
+                                  uint32_t *next)
+{
+    for (uint32_t n = 0, i = *next; n < poll->n_held; n++, i++) {
+        i = i < poll->n_held ? i : 0;
+        if (is_same_id(poll->held[i].id, id)) {
+            *next = i + 1;
             return &poll->held[i];
         }
     }
@@ -99,7 +190,7 @@ const struct held_task *held_find(const struct poll_operation *poll, struct slic
 bool held_is_completed(const struct poll_operation *poll, struct slice id)
 {
     for (uint32_t i = 0; i < poll->n_done; i++) {
-        if (slice_equals(poll->done[i].id, id)) {
+        if (is_same_id(poll->done[i].id, id)) {
             return true;
         }
     }

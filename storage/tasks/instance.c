@@ -103,7 +103,7 @@ static enum status save(struct execution *execution, uint64_t agent, const struc
 static enum status free_held(struct execution *execution, uint64_t epoch, bool counts)
 {
     struct held_tasks held;
-    enum status status = held_read(execution->txn, epoch, &held);
+    enum status status = held_read_latest(execution, epoch, &held);
 
     return status == STATUS_OK && held.ids.size > 0 ? purge_add_held(execution->txn, epoch, counts)
                                                     : status;
@@ -311,7 +311,7 @@ enum status instance_purge_held(struct execution *execution, const struct purge 
 
     *done = false;
     while (*budget > 0 && status == STATUS_OK && !*done) {
-        status = held_read(execution->txn, purge->id, &held);
+        status = held_read_latest(execution, purge->id, &held);
         if (status != STATUS_OK || !held_next(&held.ids, &id)) {
             *done = status == STATUS_OK;
             break;

@@ -221,6 +221,7 @@ static enum status compare_held(struct view *view, uint64_t namespace_id,
                                 const struct poll_operation *poll, bool *is_same)
 {
     uint32_t n_matched = 0;
+    uint32_t next = 0;
     struct held_tasks held;
     struct task_row row;
     struct slice id;
@@ -228,7 +229,7 @@ static enum status compare_held(struct view *view, uint64_t namespace_id,
 
     *is_same = true;
     while (status == STATUS_OK && *is_same && held_next(&held.ids, &id)) {
-        const struct held_task *known = held_find(poll, id);
+        const struct held_task *known = held_find(poll, id, &next);
 
         status = task_read(view->txn, namespace_id, id, &row);
         n_matched += known != NULL ? 1 : 0;

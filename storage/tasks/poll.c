@@ -91,7 +91,7 @@ static enum status may_hold(const struct poll *poll, const struct task_row *row,
         (row->status == TASK_RUNNING && row->holder_epoch == poll->instance.epoch)) {
         return STATUS_OK;
     }
-    status = held_read(poll->execution->txn, poll->instance.epoch, &held);
+    status = held_read_latest(poll->execution, poll->instance.epoch, &held);
     while (status == STATUS_OK && held_next(&held.ids, &id)) {
         n++;
     }
@@ -128,17 +128,18 @@ static enum status keep_one(struct poll *poll, const struct held_task *held)
     return life_hold(execution, poll->instance.id, poll->instance.epoch, &row);
 }
 
-/* Those of this registration that it does not hold. */
+/* Deliver the tasks again that the registration has, but that the poll does not name. */
 static enum status give_again(struct poll *poll)
 {
     struct txn *txn = poll->execution->txn;
     struct held_tasks held;
     struct task_row row;
     struct slice id;
-    enum status status = held_read(txn, poll->instance.epoch, &held);
+    uint32_t next = 0;
+    enum status status = held_read_latest(poll->execution, poll->instance.epoch, &held);
 
     while (status == STATUS_OK && held_next(&held.ids, &id)) {
-        if (held_find(poll->given, id) != NULL) {
+        if (held_find(poll->given, id, &next) != NULL) {
             continue;
         }
         status = task_read(txn, poll->execution->ns.id, id, &row);

@@ -179,19 +179,19 @@ static enum status move_entry(struct txn *txn, uint64_t namespace_id, enum entry
     return status;
 }
 
-/* To the registration that runs it. */
-static enum status move_held(struct txn *txn, uint64_t namespace_id, const struct task_row *was,
-                             const struct task_row *now)
+/* Move the task to the list of the registration that runs it. */
+static enum status move_held(struct execution *execution, uint64_t namespace_id,
+                             const struct task_row *was, const struct task_row *now)
 {
     uint64_t old_epoch = was != NULL && was->status == TASK_RUNNING ? was->holder_epoch : 0;
     uint64_t new_epoch = now != NULL && now->status == TASK_RUNNING ? now->holder_epoch : 0;
     enum status status = STATUS_OK;
 
     if (old_epoch != new_epoch && old_epoch != 0) {
-        status = held_remove(txn, old_epoch, was->id);
+        status = held_remove(execution, old_epoch, was->id);
     }
     if (old_epoch != new_epoch && new_epoch != 0 && status == STATUS_OK) {
-        status = held_add(txn, new_epoch, namespace_id, now->id);
+        status = held_add(execution, new_epoch, namespace_id, now->id);
     }
     return status;
 }
@@ -208,16 +208,16 @@ static enum entry first_to_move(const struct task_row *was, const struct task_ro
                : ENTRY_SESSION;
 }
 
-static enum status move_entries(struct txn *txn, uint64_t namespace_id, const struct task_row *was,
-                                const struct task_row *now)
+static enum status move_entries(struct execution *execution, uint64_t namespace_id,
+                                const struct task_row *was, const struct task_row *now)
 {
     enum entry first = first_to_move(was, now);
     enum status status = STATUS_OK;
 
     for (unsigned i = first; i < ENTRIES && status == STATUS_OK; i++) {
-        status = move_entry(txn, namespace_id, (enum entry)i, was, now);
+        status = move_entry(execution->txn, namespace_id, (enum entry)i, was, now);
     }
-    return status == STATUS_OK ? move_held(txn, namespace_id, was, now) : status;
+    return status == STATUS_OK ? move_held(execution, namespace_id, was, now) : status;
 }
 
 /* --- Lanes --- */
@@ -339,16 +339,17 @@ static enum status write_row(struct execution *execution, bool is_new, const str
     return txn_put(execution->txn, key_slice(&key), buffer_slice(payload));
 }
 
-/* Everything but what counts. */
-static enum status remove_records(struct txn *txn, uint64_t namespace_id,
+/* Remove all records of the task. The counters stay as they are. */
+static enum status remove_records(struct execution *execution, uint64_t namespace_id,
                                   const struct task_row *row)
 {
+    struct txn *txn = execution->txn;
     struct task_row copy = *row;
     struct key key = key_task(namespace_id, row->id);
     enum status status = expiry_set(txn, DUE_TASK, namespace_id, row->id, row->due_ms, 0);
 
     if (status == STATUS_OK) {
-        status = move_entries(txn, namespace_id, row, NULL);
+        status = move_entries(execution, namespace_id, row, NULL);
     }
     if (status == STATUS_OK) {
         status = count_in_lane(txn, row, NULL);
@@ -370,7 +371,7 @@ static enum status write_records(struct execution *execution, const struct task_
                                     was != NULL ? was->due_ms : 0, now->due_ms);
 
     if (status == STATUS_OK) {
-        status = move_entries(txn, execution->ns.id, was, now);
+        status = move_entries(execution, execution->ns.id, was, now);
     }
     if (status == STATUS_OK) {
         status = count_in_lane(txn, was, now);
@@ -404,7 +405,7 @@ enum status task_save(struct execution *execution, const struct task_row *was, s
         return status;
     }
     return now != NULL ? write_records(execution, was, now)
-                       : remove_records(execution->txn, execution->ns.id, was);
+                       : remove_records(execution, execution->ns.id, was);
 }
 
 enum status task_abandon(struct execution *execution, uint64_t namespace_id, struct slice id,
@@ -417,5 +418,5 @@ enum status task_abandon(struct execution *execution, uint64_t namespace_id, str
         return status;
     }
     task_spend(budget);
-    return remove_records(execution->txn, namespace_id, &row);
+    return remove_records(execution, namespace_id, &row);
 }

@@ -12,6 +12,7 @@
 #include "base/core/check.h"
 #include "base/core/memory.h"
 #include "storage/machine/operation_table.h"
+#include "storage/tasks/held.h"
 #include "tests/lib/base/scratch.h"
 
 static void put(struct execution_fixture *f, struct key key, struct buffer *payload)
@@ -121,9 +122,11 @@ enum outcome execution_run(struct execution_fixture *f, const struct operation *
     counters = f->execution.counters;
     tally = f->execution.tally;
     txn_mark(f->execution.txn);
+    held_begin_command(&f->execution);
     assert_int_equal(
         operation_table_execute(&f->execution, operation, &f->result),
         STATUS_OK);
+    assert_int_equal(held_end_command(&f->execution, true), STATUS_OK);
     undo_refused(f, operation, &counters, &tally);
     assert_int_equal(execution_save_counters(&f->execution), STATUS_OK);
     txn_state_hash(f->execution.txn, after);

@@ -152,6 +152,7 @@ static void tasks_that_are_left_to_nodes_without_workers_are_taken(void **state)
         f->node->status.members[i].healthy = true;
     }
     turn.namespace_id = state_default_id(f->node->state);
+    poll_turn_note_others(&turn);
     (void)api_expect(f, "PUT", NS "/agents/a/instances/i", "", NULL, 201, "\"epoch\":2,");
     (void)snprintf(poll, sizeof poll, "{\"epoch\":2,\"take\":1,\"wait_ms\":5000}");
     for (unsigned i = 0; i < 4; i++) {
@@ -163,8 +164,36 @@ static void tasks_that_are_left_to_nodes_without_workers_are_taken(void **state)
                        "\"epoch\":%u}]}",
                        i, 4 + 3 * i);
     }
-    assert_true(poll_turn_alone_until(&turn) > 0);
+    assert_true(poll_turn_go_alone(&turn, UINT64_MAX));
     f->thread.turns = NULL;
+    poll_turns_free(turns);
+}
+
+static unsigned count_times_alone(const struct poll_turn *turn, uint64_t now_ms)
+{
+    unsigned n = 0;
+
+    while (n < 100 && poll_turn_go_alone(turn, now_ms)) {
+        n++;
+    }
+    return n;
+}
+
+static void a_node_without_news_of_other_workers_does_not_wait_for_them(void **state)
+{
+    struct poll_turns *turns = poll_turns_new();
+    const struct poll_turn turn = turn_of(turns, "a", 0);
+
+    (void)state;
+    assert_int_equal(count_times_alone(&turn, 1), 32);
+    poll_turn_note_alone(&turn, 1000);
+    assert_int_equal(count_times_alone(&turn, 999), 100);
+    assert_int_equal(count_times_alone(&turn, 1000), 0);
+    poll_turn_note_alone(&turn, 2000);
+    assert_int_equal(count_times_alone(&turn, 60000), 32);
+    poll_turn_note_alone(&turn, 70000);
+    poll_turn_note_others(&turn);
+    assert_int_equal(count_times_alone(&turn, 60000), 0);
     poll_turns_free(turns);
 }
 
@@ -174,6 +203,7 @@ int main(void)
         cmocka_unit_test(threads_take_on_as_many_tasks_as_there_are),
         cmocka_unit_test_setup_teardown(
             a_task_that_was_left_to_another_thread_is_taken_all_the_same, api_setup, api_teardown),
+        cmocka_unit_test(a_node_without_news_of_other_workers_does_not_wait_for_them),
         cmocka_unit_test(each_task_is_of_one_node),
         cmocka_unit_test(a_node_that_hears_nobody_shares_nothing),
         cmocka_unit_test_setup_teardown(tasks_that_are_left_to_nodes_without_workers_are_taken,
