@@ -15,6 +15,7 @@ client_tests = \
 	clients/python/tests/test_histories.py \
 	clients/python/tests/test_outages.py \
 	clients/python/tests/test_overload.py \
+	clients/python/tests/test_rows.py \
 	clients/python/tests/test_silence.py \
 	clients/python/tests/test_step_replay.py \
 	clients/python/tests/test_step_rules.py \

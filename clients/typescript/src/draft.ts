@@ -28,6 +28,7 @@ class Upload implements DraftSource {
   /** How many they have if the last request succeeds: 0 if that ends the draft, undefined if there was none. */
   #sent: number | undefined
   #isEnqueued = false
+  #hasOnlyStrings = true
   #unavailable_since: number | undefined
 
   constructor({ cluster, fence }: Scope, sessionPath: string, id: string, options: DraftOptions) {
@@ -45,6 +46,7 @@ class Upload implements DraftSource {
     if (this.state !== 'open') return
     try {
       is.json(part, 'part')
+      this.#hasOnlyStrings &&= typeof part === 'string'
       this.#parts.push(typeof part === 'string' ? part : { json: JSON.stringify(part) })
     } catch (error) {
       return this.#fail(error)
@@ -64,10 +66,12 @@ class Upload implements DraftSource {
   encode(): string {
     if (this.state === 'ending') this.#parts.length = this.#from = 0
     this.#sent = this.#parts.length
-    const parts = this.#parts
-      .slice(this.#from)
-      .map((part) => (typeof part === 'string' ? JSON.stringify(part) : part.json))
-    return `"from":${this.#from},"parts":[${parts.join()}]`
+    const parts = this.#parts.slice(this.#from)
+    // One call for the whole list is much faster than one for each part.
+    const list = this.#hasOnlyStrings
+      ? JSON.stringify(parts)
+      : `[${parts.map((part) => (typeof part === 'string' ? JSON.stringify(part) : part.json)).join()}]`
+    return `"from":${this.#from},"parts":${list}`
   }
 
   skip(): void {

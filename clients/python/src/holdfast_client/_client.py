@@ -21,7 +21,7 @@ from ._collector import Operations
 from ._hooks import RequestInfo, wrap_handler
 from ._operation import given
 from ._options import Consistency, NewChild, TokenSource
-from ._rows import ChildOutcome, Signal, TaskRow
+from ._rows import ChildOutcome, Signal, TaskRow, build_row
 from ._settings import Certificates
 from ._step_calls import arun_children, arun_step, arun_wait, run_children, run_step, run_wait
 from ._sync.call import call
@@ -153,7 +153,7 @@ class _Base:
         return Worker(
             self._scope.cluster,
             settings,
-            lambda run: handler(kind(**vars(run.row), _run=run)),
+            lambda run: handler(kind._of(run)),
             is_async,
         )
 
@@ -172,6 +172,12 @@ class _RunningTask(TaskRow):
 
     def __post_init__(self) -> None:
         object.__delattr__(self, "children")  # The row's count would hide the method.
+
+    @classmethod
+    def _of(cls, run: Run) -> Self:
+        values = {**vars(run.row), "_run": run}
+        del values["children"]
+        return build_row(cls, values)
 
     @property
     def effects(self) -> Operations:

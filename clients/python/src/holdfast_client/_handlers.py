@@ -101,7 +101,7 @@ class LoopHandlers:
         assert task is not None
         run.interrupt = lambda: thread.cancel(task)
         try:
-            if run.stopping.is_set():
+            if run.stop_reason is not None:
                 raise Release
             # A step that the handler has just passed to create_task() begins first.
             self._loop.call_soon(on_return, run, Outcome(await self._handler(run)))

@@ -442,7 +442,17 @@ def load(kind: type[Row], data: Mapping[str, Any]) -> Row:
             values[name] = value if convert is None else convert(value)
         else:  # Only frames have `suspended`, but a TaskRow is a TaskChange too.
             values[name] = data.get("suspended_on") is not None if name == "suspended" else None
-    return kind(**values)
+    return build_row(kind, values)
+
+
+def build_row(kind: type[Row], values: dict[str, Any]) -> Row:
+    """Takes over `values`, which must have all fields.
+
+    The constructor of a frozen dataclass is slow, because it makes a call for each field.
+    """
+    row = object.__new__(kind)
+    object.__setattr__(row, "__dict__", values)
+    return row
 
 
 def load_summary(data: Mapping[str, Any]) -> AgentSummary:

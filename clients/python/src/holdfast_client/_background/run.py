@@ -54,8 +54,9 @@ class Run:
     ) -> None:
         self.row = row
         self.scope = Scope(cluster, f"{row.id}={row.epoch}", caller)
-        self.effects = Operations()
-        self.stopping = threading.Event()
+        self._effects: Operations | None = None
+        self._stopping: threading.Event | None = None
+        self._is_sealed = False
         self.stop_reason: StopReason | None = None
         self.interrupt: Callable[[], object] | None = None
         """Cancels an async handler."""
@@ -77,6 +78,30 @@ class Run:
         self._describe_error = describe_error
         self._drafts: list[DraftWriter] = []
         self.is_abandoned = False  # Nothing is sent for the task.
+
+    @property
+    def effects(self) -> Operations:
+        """Created on first use, like `stopping`, because most handlers need neither."""
+        with self.mutex:
+            if self._effects is None:
+                self._effects = Operations()
+                if self._is_sealed:
+                    self._effects._seal()
+            return self._effects
+
+    @property
+    def stopping(self) -> threading.Event:
+        with self.mutex:
+            if self._stopping is None:
+                self._stopping = threading.Event()
+                if self.stop_reason is not None:
+                    self._stopping.set()
+            return self._stopping
+
+    def _seal_effects(self) -> list[Operation]:
+        with self.mutex:
+            self._is_sealed = True
+        return [] if self._effects is None else self._effects._seal()
 
     def draft(self, session_epoch: int | None) -> DraftWriter:
         if self.row.session_id is None:
@@ -150,7 +175,7 @@ class Run:
         The worker holds the task until then, because the cluster would deliver it again.
         """
         self._stop_drafts()
-        effects = self.effects._seal()
+        effects = self._seal_effects()
         ending = None if self.steps is None else self.steps.close()
         is_cancelled = self.stop_reason == "cancelled"
         if self.is_abandoned:
@@ -191,6 +216,9 @@ class Run:
             await self._fail(refusal, is_final=is_final and error is None)
 
     def _completion(self, result: Any) -> Operation:
+        if result is None:
+            body = b'{"epoch":%d}' % self.row.epoch
+            return Operation("POST", f"tasks/{self.row.id}/complete", "write", body=body)
         check.json(result, "result")
         if self.row.parent and check.is_deeper(result, DEEPEST_RESULT):
             problem = f"has more than {DEEPEST_RESULT} levels of nesting: return it as JSON text"
