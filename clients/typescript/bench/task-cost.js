@@ -1,6 +1,6 @@
 // The cost of tasks without steps, for tools/bench-compare task-cost. CLIENT is the directory of a built client.
 //
-//   task-cost.js CLIENT LEADER URLS TASKS plain|effects
+//   task-cost.js CLIENT LEADER URLS TASKS plain|prefetch|effects
 //
 // Prints, per 1000 tasks: milliseconds of CPU time of the worker, of the client that creates the tasks and of the
 // nodes, then requests, commands, and kB in one node's state. The last figure is the worker's tasks per second.
@@ -35,7 +35,7 @@ const creator_cpu = await cpuPerTask(async () => {
 })
 const began = performance.now()
 const worker_cpu = await cpuPerTask(async () => {
-  const worker = hf.worker(TASK.agent_id, handle, { concurrency: 64 })
+  const worker = hf.worker(TASK.agent_id, handle, { concurrency: 64, ...(kind === 'prefetch' && { prefetch: 192 }) })
   await until(() => started >= tasks)
   await worker.close()
 })

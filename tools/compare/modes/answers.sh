@@ -29,7 +29,9 @@ measure_holdfast() {
 
 measure_node() { measure_holdfast node "$1" node "$bench/worker.js" holdfast; }
 
-measure_earlier_node() { WORKER_CLIENT=$work/client measure_holdfast earlier_node "$1" node "$bench/worker.js" holdfast; }
+measure_earlier_node() {
+    daemon=${earlier:-$build}/holdfastd WORKER_CLIENT=$work/client measure_holdfast earlier_node "$1" node "$bench/worker.js" holdfast
+}
 
 # measure_python COUNT [NAME TREE]
 measure_python() {
@@ -39,7 +41,7 @@ measure_python() {
 
 measure_earlier_python() {
     [ -d "$work/clients/python" ] || git -C "$top" archive "$earlier_client" clients/python/src | tar -x -C "$work"
-    measure_python "$1" earlier_python "$work"
+    daemon=${earlier:-$build}/holdfastd measure_python "$1" earlier_python "$work"
 }
 
 measure_redis() {

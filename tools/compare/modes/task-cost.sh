@@ -36,13 +36,14 @@ run_task-cost() {
     describe_node
     for round in $(seq "$rounds"); do
         say "round $round of $rounds"
-        for kind in plain effects; do
+        for kind in plain prefetch effects; do
             ((round % 2)) || measure_cost earlier "$earlier" "$work/client" $kind
             measure_cost this "$build" "$client" $kind
             ! ((round % 2)) || measure_cost earlier "$earlier" "$work/client" $kind
         done
     done
     print_costs plain 'without effects'
+    print_costs prefetch 'with a prefetch of 192'
     print_costs effects 'that each write an item'
     printf '\nMedians and ranges of %s rounds (A B B A), each with %s tasks on empty nodes.\n' "$rounds" "$tasks"
 }

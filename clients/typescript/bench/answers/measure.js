@@ -4,7 +4,8 @@
 // usage: ARRIVAL_MS=N [HEARTBEAT_MS=N] \
 //        node measure.js holdfast|redis ADDRESS STREAM_URLS SERVER_PIDS COUNT WORKER_COMMAND...
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
+import { fork, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { json } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -14,7 +15,6 @@ import { now } from '../clock.js'
 import { TOKEN_MS } from './model.js'
 
 const TOKENS = 400
-const QUESTION = 'q'.repeat(200)
 // The questions arrive in groups, evenly during this time.
 const ARRIVAL_MS = Number(process.env.ARRIVAL_MS)
 const FOLLOW = process.env.HEARTBEAT_MS ? { heartbeat_ms: Number(process.env.HEARTBEAT_MS) } : {}
@@ -33,14 +33,15 @@ function onError(error) {
 const application = (await import(`./${system}.js`)).connect(address, onError)
 const browsers = streamUrls.split(',').map((endpoints) => new Holdfast({ endpoints, onError }))
 const worker = spawn(program, [...programArguments, address, count], { stdio: ['pipe', 'pipe', 'inherit'] })
-const processes = [serverPids.split(','), [worker.pid], [process.pid]]
+const asker = fork(new URL('asker.js', import.meta.url), [system, address])
+const processes = [serverPids.split(','), [worker.pid], [process.pid, asker.pid]]
 
 const sum = (values) => values.reduce((total, value) => total + value, 0)
 const quantile = (values, share) => Float64Array.from(values).sort()[Math.floor(share * values.length)]
 const statOf = (pid) => readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1).split(' ')
 const cpuMs = (pid) => CLOCK_TICK_MS * sum(statOf(pid).slice(11, 13).map(Number))
 const anonymousMib = (pid) => /RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1] / 1024
-/** For the servers, the worker and the followers. */
+/** For the servers, the worker, and the followers with the asker. */
 const sample = (read) => processes.map((pids) => sum(pids.map(read)))
 
 /** Creates sessions, and connects a follower to each. Returns them in groups. */
@@ -59,7 +60,6 @@ async function openChats(total) {
 
 /** Adds the age of each frame's oldest token to `lags`. */
 async function follow(stream, tokens, lags) {
-  const asked_at = now()
   let first_token
   let frames = 0
   let first_at
@@ -78,33 +78,36 @@ async function follow(stream, tokens, lags) {
       assert.equal(frame.event.data.split(' ').length - 1, tokens)
       first_at ??= now()
       const produced_at = Number.parseInt(frame.event.data)
-      return { frames, asked_at, produced_at, first_at, first_ms: first_at - asked_at, whole_ms: now() - asked_at }
+      return { frames, produced_at, first_at, whole_at: now() }
     }
   }
 }
 
 async function askAll(groups, tokens) {
   const lags = []
-  const answers = await Promise.all(
-    groups.map(async ({ ids, streams }, i) => {
-      await sleep((i * ARRIVAL_MS) / groups.length)
-      const followed = Promise.all(streams.map((stream) => follow(stream, tokens, lags)))
-      await application.ask(ids, QUESTION, tokens)
-      return (await followed).map((answer, k) => ({ ...answer, session: ids[k] }))
+  const following = groups.map(({ streams }) => Promise.all(streams.map((stream) => follow(stream, tokens, lags))))
+  asker.send({ groups: groups.map(({ ids }) => ids), tokens, arrival_ms: ARRIVAL_MS })
+  const [[{ due, failures }], ...followed] = await Promise.all([once(asker, 'message'), ...following])
+  const answers = followed.flatMap((group, i) =>
+    group.map((answer, k) => {
+      const times = { asked_at: due[i], first_ms: answer.first_at - due[i], whole_ms: answer.whole_at - due[i] }
+      return { ...answer, ...times, session: groups[i].ids[k] }
     }),
   )
-  return { answers: answers.flat(), lags }
+  return { answers, lags, askerFailures: failures }
 }
 
 worker.on('exit', (status) => assert.equal(status, 0, 'the worker has failed'))
+asker.on('exit', () => assert.fail('the asker has failed'))
 setTimeout(() => assert.fail('the answers did not arrive'), PATIENCE_MS)
+await once(asker, 'message')
 await askAll(await openChats(Math.min(count, 200)), 50) // Warm-up.
 
 const groups = await openChats(Number(count))
 const cpuBefore = sample(cpuMs)
 let memory = sample(anonymousMib)
 const sampler = setInterval(() => (memory = sample(anonymousMib).map((mib, i) => Math.max(mib, memory[i]))), 250)
-const { answers, lags } = await askAll(groups, TOKENS)
+const { answers, lags, askerFailures } = await askAll(groups, TOKENS)
 const cpu = sample(cpuMs).map((ms, i) => (ms - cpuBefore[i]) / count)
 clearInterval(sampler)
 worker.stdin.end()
@@ -127,7 +130,7 @@ const figures = [
   ...stages.slice(1).map((at, i) => at - stages[i]),
   quantile(column('whole_ms'), 0.5),
   counts.connections,
-  counts.failures + failures,
+  counts.failures + failures + askerFailures,
   ...[...cpu, sum(cpu)].map((ms) => 1000 * ms),
   ...memory.slice(0, 2),
   reconnections,
