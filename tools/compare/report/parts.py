@@ -17,6 +17,7 @@ PARTS = {
     "failover": f"{COMPARE} failover --parts kill,stop",
     "pauses": f"{COMPARE} failover --parts clients",
     "browser": f"{COMPARE} failover --parts browser --rounds 3",
+    "overload": f"{COMPARE} overload",
     "bursts": f"{COMPARE} answers",
     "steady": f"{COMPARE} answers --answers 1000 --seconds 8 --parts node,redis",
     "workers": f"{COMPARE} workers --rounds 5",
@@ -25,6 +26,7 @@ PARTS = {
     "turns": f"{COMPARE} turns --rounds 5",
     "large": f"{COMPARE} large --parts backup,restore,join,reads,turns,kill",
     "variants": f"{COMPARE} large --parts variants",
+    "pull": f"{COMPARE} large --parts pull --size 2G --seconds 15",
     "prepared": f"{COMPARE} large --parts prepared --size 8G",
     **dict.fromkeys(RECOVERIES, "tools/bench-recovery"),
 }

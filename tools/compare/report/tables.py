@@ -151,22 +151,26 @@ def large(output: Output) -> Rows:
     yield "", *row("p99 of a cached read beside them, ms", "cached read beside them, p99", 1)
 
 
-@from_parts("variants")
-def variants(output: Output) -> Rows:
-    yield (
-        "Holdfast with 512 MiB, three rounds",
-        "turns per second",
-        "disk requests per turn and node",
-    )
-    for row in (
-        "no change",
-        "three nodes",
-        "a local archive",
-        "random idempotency keys",
-        "tasks retained for a day",
-    ):
-        requests = output.cell(row, "disk requests per turn", 1)
-        yield row, output.cell(row, "turns/s, 64 clients"), requests
+@from_parts("pull")
+def pull(output: Output) -> Rows:
+    ours, theirs = _large_systems(output)
+
+    def latency(phase: str, system: str) -> tuple[str, str]:
+        return (
+            output.cell(f"{phase}: turn, p50", system, 1),
+            output.cell(f"{phase}: turn, p99", system),
+        )
+
+    def copy(name: str, system: str) -> tuple[str, ...]:
+        return output.cell(f"{name}: whole pull", system), *latency(f"{name}, download", system)
+
+    state = output.cell("state", ours, 1)
+    yield f"{state} GB, three rounds", "whole pull, s", "median turn in the download, ms", "p99"
+    yield "no pull", "", *latency("no pull", ours)
+    yield "`snapshot save --max-age 36h`", *copy("backup", ours)
+    yield "`snapshot save`", *copy("snapshot", ours)
+    yield "while that file is written", "", *latency("snapshot, writing", ours)
+    yield f"`pg_basebackup` of {output.cell('state', theirs, 1)} GB", *copy("backup", theirs)
 
 
 @from_parts("workers")
@@ -191,17 +195,6 @@ def steps(output: Output) -> Rows:
     yield "steps per second", *columns
     for row in "Holdfast", "DBOS", "Restate":
         yield output.text(row, "steps per second"), *(output.cell(row, x) for x in columns)
-
-
-@from_parts("search")
-def search(output: Output) -> Rows:
-    columns = [(system, column) for column in ("CPU, ms", "latency, ms") for system in BOTH]
-    yield "memories", *map(": ".join, columns), "recall of the ten nearest"
-    for count in 100, 1000, 10_000:
-        for kind in "", ", filtered":
-            cells = (output.cell(f"{count}{kind} | {system}", x, 1) for system, x in columns)
-            recalls = (output.numbers(f"{count}{kind} | {system}", "recall")[0] for system in BOTH)
-            yield figure([count]) + kind, *cells, " and ".join(f"{x:.2f}" for x in recalls)
 
 
 @from_parts("load")
@@ -245,6 +238,22 @@ def pauses(clients: Output, browser: Output) -> Rows:
         title = f"frozen {role}, {browser.cell(row, 'freezes')} times"
         pause = figure([1000 * seconds for seconds in browser.numbers(row, "longest pause, s")])
         yield title, "the chat example in Chromium, behind HAProxy", "", "", pause
+
+
+@from_parts("overload")
+def overload(output: Output) -> Rows:
+    setups = "without TLS", "with TLS"
+    yield "three times the capacity, three rounds", *setups
+    for title, row in (
+        ("capacity, answers per second", "capacity"),
+        ("questions in the burst", "in the burst: asked"),
+        ("of these, answered", "in the burst: answered"),
+        ("`OutcomeUnknown`", "errors: OutcomeUnknown"),
+        ("locks lost, of 6", "locks lost"),
+        ("tasks lost", "tasks lost"),
+        ("last untimely question, s after the burst", "from the burst's end"),
+    ):
+        yield title, *(output.table(setup).cell(row, "Holdfast") for setup in setups)
 
 
 @from_parts(*RECOVERIES)
@@ -336,6 +345,35 @@ def floor(output: Output) -> Rows:
     yield "load", "the floor, per second", *titles
     for row in LOADS:
         yield row, *(output.cell(row, column) for column in ("requests/s", *costs))
+
+
+@from_parts("variants")
+def variants(output: Output) -> Rows:
+    yield (
+        "Holdfast with 512 MiB, three rounds",
+        "turns per second",
+        "disk requests per turn and node",
+    )
+    for row in (
+        "no change",
+        "three nodes",
+        "a local archive",
+        "random idempotency keys",
+        "tasks retained for a day",
+    ):
+        requests = output.cell(row, "disk requests per turn", 1)
+        yield row, output.cell(row, "turns/s, 64 clients"), requests
+
+
+@from_parts("search")
+def search(output: Output) -> Rows:
+    columns = [(system, column) for column in ("CPU, ms", "latency, ms") for system in BOTH]
+    yield "memories", *map(": ".join, columns), "recall of the ten nearest"
+    for count in 100, 1000, 10_000:
+        for kind in "", ", filtered":
+            cells = (output.cell(f"{count}{kind} | {system}", x, 1) for system, x in columns)
+            recalls = (output.numbers(f"{count}{kind} | {system}", "recall")[0] for system in BOTH)
+            yield figure([count]) + kind, *cells, " and ".join(f"{x:.2f}" for x in recalls)
 
 
 @from_parts("large")
