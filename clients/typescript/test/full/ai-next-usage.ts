@@ -10,8 +10,8 @@ const user = ({ nextUrl }: NextRequest): string | null => nextUrl.searchParams.g
 const session = ({ request }: ChatContext<NextRequest>) => ({ metadata: { host: request.nextUrl.host } })
 const options: ChatHandlerOptions = { agent_id: 'assistant', user }
 
-export const GET: (request: NextRequest) => Promise<Response> = chatHandler(hf, { ...options, session })
-export const POST: (request: Request) => Promise<Response> = chatHandler(hf, { agent_id: 'assistant', user })
+export const GET = chatHandler(hf, { agent_id: 'assistant', user, session })
+export const POST: (request: Request) => Promise<Response> = chatHandler(hf, options)
 export const answer = answerWith(() =>
   createUIMessageStream({ execute: ({ writer }) => writer.write({ type: 'data-code', data: 1 }) }),
 )

@@ -16,7 +16,7 @@ export async function importRelease(parent, commit, entry = 'ai') {
   execFileSync('tar', ['-x', '-C', directory], { input })
   symlinkSync(join(PACKAGE, 'node_modules'), join(directory, 'node_modules'))
   const outfile = join(directory, 'released.mjs')
-  const contents = `export * from './${entry}/index.ts'; export { Holdfast } from './index.ts'`
+  const contents = `export * from './${entry}/index.ts'; export { Holdfast } from './node.ts'`
   const stdin = { contents, resolveDir: directory }
   await build({ stdin, bundle: true, format: 'esm', platform: 'node', packages: 'external', outfile })
   return import(outfile)
