@@ -48,7 +48,7 @@ export interface SendOptions extends ReadOptions, WriteOptions {
   /** The client sends the request on its own. */
   background?: boolean
   /** Where it waits if many requests are in flight. By default, only background writes are not among the `calls`. */
-  queue?: keyof Cluster['gates'] | 'none'
+  queue?: 'calls' | 'background' | 'locks' | 'none'
   /** For the requests of a lock or an instance. */
   affinity?: Affinity
   /** The caller needs only the outcome, so the body is not parsed unless a hook can see it. */

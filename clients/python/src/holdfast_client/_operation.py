@@ -28,15 +28,17 @@ class Operation:
     is_json: bool = True
     wait_ms: float = 0
     """How long the node may wait before it answers."""
-    extension_ms: float = 0
-    """Extends the call's deadline in place of `wait_ms`."""
     or_skip: bool = False
-    queue: QueueName | None = "calls"
-    """Where it waits if many requests are in flight. With None, its sender limits their number."""
-    affinity: Affinity | None = None
-    """For the requests of a lock or an instance."""
+    is_urgent: bool = False
+    """It does not queue behind other calls, so its sender must limit the number in flight."""
     item_key: str | None = None
     """It reads this item, which `read_items` can also do if a gateway hides the headers."""
+    queue: QueueName = "calls"
+    """Where it waits if many requests are in flight, unless it is urgent."""
+    affinity: Affinity | None = None
+    """For the requests of a lock or an instance."""
+    extension_ms: float = 0
+    """Extends the call's deadline in place of `wait_ms`."""
 
 
 def given(options: Options, name: str, default: Any = None) -> Any:

@@ -3,7 +3,9 @@ import { createUIMessageStream } from 'ai'
 import { Holdfast } from 'holdfast-client'
 import { answerWith, chatHandler, type ChatContext, type ChatHandlerOptions } from 'holdfast-client/ai'
 
-type NextRequest = Request & { nextUrl: URL }
+declare class NextRequest extends Request {
+  readonly nextUrl: URL
+}
 
 const hf = new Holdfast()
 const user = ({ nextUrl }: NextRequest): string | null => nextUrl.searchParams.get('user')
@@ -11,6 +13,7 @@ const session = ({ request }: ChatContext<NextRequest>) => ({ metadata: { host: 
 const options: ChatHandlerOptions = { agent_id: 'assistant', user }
 
 export const GET = chatHandler(hf, { agent_id: 'assistant', user, session })
+export const PUT = chatHandler(hf, { agent_id: 'a', user, task: ({ request }) => ({ priority: +request.nextUrl.port }) })
 export const POST: (request: Request) => Promise<Response> = chatHandler(hf, options)
 export const answer = answerWith(() =>
   createUIMessageStream({ execute: ({ writer }) => writer.write({ type: 'data-code', data: 1 }) }),

@@ -29,7 +29,7 @@ async def _attempt(state: Call, operation: Operation, turn: AsyncTurn) -> Reply 
     try:
         await prepare_token(state)
         # A request that waits at the node could hold up the very call that it waits for.
-        if operation.queue is not None and operation.wait_ms == 0:
+        if not operation.is_urgent and operation.wait_ms == 0:
             await turn.take(state, operation.queue)
         async with aclosing(exchange):
             if isinstance(authorization := state.authorize(), Failure):

@@ -110,7 +110,7 @@ class Commits:
 
     async def _call(self, operations: list[Operation]) -> None:
         request = operations[0] if len(operations) == 1 else transaction_of(operations)
-        await call(self._scope, replace(request, queue=None), FOREVER)
+        await call(self._scope, replace(request, is_urgent=True), FOREVER)
 
     async def _send_queued(self) -> None:
         while self._queue:

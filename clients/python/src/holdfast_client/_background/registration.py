@@ -114,7 +114,7 @@ class Registration:
         leave = write("DELETE", with_query(self._path, {"epoch": self.epoch}))
         try:
             await call_unless_absent(
-                self._owner.scope, replace(leave, queue=None), {"deadline_ms": deadline_ms}
+                self._owner.scope, replace(leave, is_urgent=True), {"deadline_ms": deadline_ms}
             )
         except HoldfastError as error:
             logger.warning("the worker stays registered until its lease ends: %s", error)
@@ -167,7 +167,7 @@ class Registration:
 
     async def _register(self) -> int:
         body = {name: getattr(self._settings, name) for name in ("ttl_ms", "address", "metadata")}
-        operation = replace(write("PUT", self._path, body), queue=None, affinity=self._affinity)
+        operation = replace(write("PUT", self._path, body), is_urgent=True, affinity=self._affinity)
 
         def renew(began: float) -> Operation:
             self._note_failure(began)
@@ -216,7 +216,7 @@ class Registration:
             "repeatable",
             body=body,
             wait_ms=wait_ms,
-            queue=None,
+            is_urgent=True,
             affinity=self._affinity,
         )
 

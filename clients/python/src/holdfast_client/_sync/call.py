@@ -30,7 +30,7 @@ def _attempt(state: Call, operation: Operation, turn: Turn) -> Reply | Failure:
     try:
         prepare_token(state)
         # A request that waits at the node could hold up the very call that it waits for.
-        if operation.queue is not None and operation.wait_ms == 0:
+        if not operation.is_urgent and operation.wait_ms == 0:
             turn.take(state, operation.queue)
         with closing(exchange):
             if isinstance(authorization := state.authorize(), Failure):
