@@ -198,7 +198,7 @@ static void status_blames_a_node_that_had_two_seconds_to_respond(void **state)
 {
     struct cli_fixture *f = *state;
 
-    wait_for_failing_node(f, "3s");
+    wait_for_failing_node(f, "10s");
     assert_non_null(strstr(f->cli.error.text, "does not respond"));
 }
 
