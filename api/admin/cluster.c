@@ -14,7 +14,7 @@
 #include "storage/machine/totals.h"
 #include "storage/schema/feature.h"
 
-/* The zones of members, which the state knows and the consensus thread does not. */
+/* The zones of members, as the state has them at the revision of the response. */
 struct zones {
     unsigned n;
     uint64_t ids[LIMIT_MEMBERS];

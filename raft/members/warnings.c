@@ -317,9 +317,8 @@ static void look_at_zones(struct search *search)
     if (demoted != NULL) {
         add(search, WARNING_ZONE, 0,
             "%u of %u voters are in zone %s, so its loss would stop the cluster: run holdfast "
-            "member "
-            "promote %s, and then holdfast member demote %s, which then no longer replaces a dead "
-            "voter",
+            "member promote %s, and then holdfast member demote %s, which then no longer replaces "
+            "a dead voter",
             may_fail + 1, n_voters, demoted->zone, name_of(standby, (char[MEMBER_NAME_BYTES]){0}),
             name_of(demoted, (char[MEMBER_NAME_BYTES]){0}));
     }
