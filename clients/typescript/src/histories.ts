@@ -8,7 +8,8 @@ import { UPGRADE_CHECK_MS, now, within } from './time.js'
 import { transactionOf } from './transaction.js'
 
 const MOST_UNSHARED = 4
-const BATCH_READS = 32
+// A transaction reads at most 16 MiB, which leaves 256 KiB for each page.
+const BATCH_READS = 64
 
 interface Batch {
   reads: Operation[]

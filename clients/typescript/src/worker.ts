@@ -108,7 +108,7 @@ export class Worker {
       suspects: new Suspects(options.isolate_ms ?? 0),
       silenced: this.#ending.signal,
       isLeaving: () => now() >= this.#last_step_at,
-      slots: new Slots(cluster, concurrency),
+      slots: new Slots(cluster, concurrency, ttl_ms),
       registration: { ttl_ms, address, metadata },
       polling: this.#polling.signal,
       onProgress: () => this.#onIdle?.(),

@@ -21,12 +21,12 @@ async function begin(t, count, { read, ...options } = {}) {
   return { fake, reads, start }
 }
 
-test('beyond four in flight, up to 32 reads share a request, and each gets its own page', async (t) => {
-  const { fake, reads } = await begin(t, 33, { consistency: 'stale' })
-  const batch = await fake.answer(BATCH, results(...reads.slice(0, 32).map((_, i) => found(`s${i}`))))
+test('beyond four in flight, up to 64 reads share a request, and each gets its own page', async (t) => {
+  const { fake, reads } = await begin(t, 65, { consistency: 'stale' })
+  const batch = await fake.answer(BATCH, results(...reads.slice(0, 64).map((_, i) => found(`s${i}`))))
   assert.equal(batch.line, 'POST transactions?consistency=stale')
-  assert.deepEqual(batch.body.ops[31], { method: 'GET', path: 'sessions/s31/events?order=desc&limit=20' })
-  await fake.answer(/^GET sessions\/s32\/events/, { status: 200, json: page('s32') })
+  assert.deepEqual(batch.body.ops[63], { method: 'GET', path: 'sessions/s63/events?order=desc&limit=20' })
+  await fake.answer(/^GET sessions\/s64\/events/, { status: 200, json: page('s64') })
   assert.deepEqual(
     reads.map(({ value }) => value),
     reads.map((_, i) => page(`s${i}`)),

@@ -156,6 +156,26 @@ test('rule 35: prefetched tasks that compute do not hold up the next poll', asyn
   for (let turn = 0; turn < 10; turn++) await fake.tick()
 })
 
+for (const { limit, busy_ms, ttl_ms, expected } of [
+  { limit: '50 ms and 2 ms for each', busy_ms: 3, expected: 51 },
+  { limit: '250 ms', busy_ms: 1, expected: 251 },
+  { limit: 'a fifteenth of the lease', busy_ms: 1, ttl_ms: 1500, expected: 101 },
+]) {
+  test(`rule 35: handlers that wait start in one turn of the event loop, for at most ${limit}`, async (t) => {
+    let started = 0
+    let in_first_turn
+    const handler = () => {
+      if (started++ === 0) queueMicrotask(() => (in_first_turn = started))
+      fake.clock.jump(busy_ms)
+      return new Promise(() => {})
+    }
+    const { fake, poll } = await start(t, { concurrency: 256, ttl_ms, handler })
+    await poll(rows(256))
+    for (let turn = 0; turn < 10; turn++) await fake.tick()
+    assert.deepEqual([in_first_turn, started], [expected, 256])
+  })
+}
+
 test('rule 35: above 256 tasks, several instances share the slots, and all unregister', async (t) => {
   const { fake, worker, poll, runs } = await start(t, { concurrency: 200, prefetch: 57, grace_ms: 0 })
   assert.equal((await fake.answer(REGISTER, REGISTERED)).line, `PUT agents/a/instances/${worker.name}-2`)
