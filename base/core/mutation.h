@@ -54,6 +54,7 @@
     X(proposer_never_full)                                                                         \
     X(read_round_never_given_up)                                                                   \
     X(record_depends_on_node)                                                                      \
+    X(refused_held_list_kept)                                                                      \
     X(restart_ends_hold)                                                                           \
     X(restore_consent_reused)                                                                      \
     X(revision_not_taken)                                                                          \

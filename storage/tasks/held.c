@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/core/check.h"
+#include "base/core/mutation.h"
 #include "base/core/wire.h"
 #include "storage/schema/keys.h"
 
@@ -119,6 +120,9 @@ enum status held_end_command(struct execution *execution, bool is_accepted)
     execution->held.is_in_command = false;
     if (is_accepted) {
         return save_copy(execution);
+    }
+    if (MUTATION(refused_held_list_kept)) {
+        return STATUS_OK;
     }
     discard_copy(&execution->held);
     return STATUS_OK;

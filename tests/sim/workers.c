@@ -5,6 +5,7 @@
  * - a task is given with a higher epoch than ever before, and not after it has ended;
  * - of a lane, no second task is given before the first one has ended;
  * - a task is completed once, with the epoch that it was given last;
+ * - a refused transaction leaves a task with its worker;
  * - a step is stored once, by the worker that has the task, and a wait takes one signal;
  * - a task is not suspended after its signal, and a worker learns of all records;
  * - a poll is answered only after a leader has received its renewal;
@@ -240,10 +241,13 @@ static struct errand *begin_errand(struct worker *worker, struct node *node)
     return errand;
 }
 
-static void submit(struct errand *errand, struct operation *operation, message_deliver_cb deliver)
+static void submit_all(struct errand *errand, struct operation *operations, uint32_t n,
+                       message_deliver_cb deliver)
 {
-    struct command command = {
-        .ns = slice_of_string("default"), .n_operations = 1, .operations = operation};
+    struct command command = {.ns = slice_of_string("default"),
+                              .is_transaction = n > 1,
+                              .n_operations = n,
+                              .operations = operations};
     struct submission *submission = &errand->submission;
 
     submission->base.kind = NODE_REQUEST_WRITE;
@@ -252,6 +256,11 @@ static void submit(struct errand *errand, struct operation *operation, message_d
     command_encode(&command, &submission->command);
     agreement_request(errand->node->agreement, &submission->base,
                       sim_now_ms(errand->worker->cluster->sim));
+}
+
+static void submit(struct errand *errand, struct operation *operation, message_deliver_cb deliver)
+{
+    submit_all(errand, operation, 1, deliver);
 }
 
 /* Read the answer; false if there is none, or it is a refusal. */
@@ -421,6 +430,23 @@ static void on_answered(struct message *message)
     free_errand(errand);
 }
 
+/* Complete the worker's task in a transaction that is refused, because its second operation names a
+ * task that never exists. The worker must still hold its task afterwards. */
+static void end_work_in_vain(struct worker *worker, struct node *node)
+{
+    struct operation operations[2];
+    char ids[2][16];
+
+    name_task(worker->task, ids[0]);
+    name_task(MAX_TASKS, ids[1]);
+    for (unsigned i = 0; i < 2; i++) {
+        operations[i] = (struct operation){
+            .kind = OPERATION_TASK_COMPLETE,
+            .task = {.id = slice_of_string(ids[i]), .epoch = worker->task_epoch}};
+    }
+    submit_all(begin_errand(worker, node), operations, 2, on_answered);
+}
+
 static void create(struct worker *worker, struct node *node)
 {
     struct workers *workers = worker->cluster->workers;
@@ -471,7 +497,7 @@ static void act(struct worker *worker)
     if (worker->epoch == 0 || sim_once_in(cluster->sim, 200)) {
         start_registering(worker, node);
     } else if (worker->task != MAX_TASKS && sim_once_in(cluster->sim, 3)) {
-        end_work(worker, node);
+        (sim_once_in(cluster->sim, 5) ? end_work_in_vain : end_work)(worker, node);
     } else if (worker->task != MAX_TASKS && sim_once_in(cluster->sim, 3)) {
         record(worker, node,
                sim_once_in(cluster->sim, 4) ? OPERATION_TASK_SUSPEND : OPERATION_TASK_STEP);
