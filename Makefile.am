@@ -72,7 +72,7 @@ endif
 EXTRA_DIST += $(unit_scripts)
 TESTS = $(check_PROGRAMS) $(check_SCRIPTS) $(client_tests)
 if SUITES
-TESTS += $(lint_tests) $(sim_tests) $(suite_programs) $(suite_scripts) $(clients_tests)
+TESTS += $(lint_tests) $(sim_tests) $(suite_programs) $(suite_scripts) $(clients_tests) $(client_page_tests)
 endif
 LOG_COMPILER = $(top_srcdir)/tests/lib/shell/timed
 
@@ -156,7 +156,7 @@ check-execution: libbase.a libstorage.a
 
 check-test-lists:
 	$(AM_V_at)$(top_srcdir)/tools/check-test-lists $(top_srcdir) $(unit_tests) $(unit_scripts) $(sim_tests) $(cluster_tests) \
-		$(client_tests) $(suite_programs) $(suite_scripts) $(clients_tests) $(lint_tests) \
+		$(client_tests) $(suite_programs) $(suite_scripts) $(clients_tests) $(client_page_tests) $(lint_tests) \
 		--release $(release_tests) $(slow_under_sanitizers)
 
 check-local: check-execution check-includes check-test-lists

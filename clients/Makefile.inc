@@ -63,7 +63,6 @@ clients_tests = \
 	clients/python/tests/full/test_langgraph.py \
 	clients/python/tests/full/test_langgraph_model.py \
 	clients/python/tests/full/test_langgraph_page.py \
-	clients/python/tests/full/test_langgraph_postgres.py \
 	clients/python/tests/full/test_langgraph_store.py \
 	clients/python/tests/full/test_many_tasks.py \
 	clients/python/tests/full/test_moving.py \
@@ -71,7 +70,6 @@ clients_tests = \
 	clients/python/tests/full/test_openai_agents.py \
 	clients/python/tests/full/test_outage_pages.py \
 	clients/python/tests/full/test_outage_sdks.py \
-	clients/python/tests/full/test_package.py \
 	clients/python/tests/full/test_pydantic_ai.py \
 	clients/python/tests/full/test_pydantic_ai_conformance.py \
 	clients/python/tests/full/test_pydantic_ai_once.py \
@@ -93,13 +91,11 @@ clients_tests = \
 	clients/typescript/test/full/ai-python.test.js \
 	clients/typescript/test/full/ai-silence.test.js \
 	clients/typescript/test/full/ai-stops.test.js \
-	clients/typescript/test/full/ai-versions.test.js \
 	clients/typescript/test/full/ai.test.js \
 	clients/typescript/test/full/busy-worker.test.js \
 	clients/typescript/test/full/answers.test.js \
 	clients/typescript/test/full/chat-search.test.js \
 	clients/typescript/test/full/children.test.js \
-	clients/typescript/test/full/copilotkit.test.js \
 	clients/typescript/test/full/example-balancer.test.js \
 	clients/typescript/test/full/example-outage.test.js \
 	clients/typescript/test/full/example.test.js \
@@ -117,12 +113,9 @@ clients_tests = \
 	clients/typescript/test/full/moving-jobs.test.js \
 	clients/typescript/test/full/moving-stores.test.js \
 	clients/typescript/test/full/networks.test.js \
-	clients/typescript/test/full/next.test.js \
 	clients/typescript/test/full/oldest-peers.test.js \
 	clients/typescript/test/full/openai-agents.test.js \
-	clients/typescript/test/full/package.test.js \
 	clients/typescript/test/full/recipes.test.js \
-	clients/typescript/test/full/runners.test.js \
 	clients/typescript/test/full/sleep.test.js \
 	clients/typescript/test/full/step-counts.test.js \
 	clients/typescript/test/full/step-property.test.js \
@@ -146,6 +139,16 @@ clients_tests = \
 	tests/released/test_helpers \
 	tests/released/test_programs \
 	tests/released/test_unfinished_tasks
+
+# Of the suite "deploy". These read pages, and CI omits them. A pass of "clients" outlasts a change to a page, so they cannot be there.
+client_page_tests = \
+	clients/python/tests/full/test_langgraph_postgres.py \
+	clients/python/tests/full/test_package.py \
+	clients/typescript/test/full/ai-versions.test.js \
+	clients/typescript/test/full/copilotkit.test.js \
+	clients/typescript/test/full/next.test.js \
+	clients/typescript/test/full/package.test.js \
+	clients/typescript/test/full/runners.test.js
 
 # Without what npm and the compiler have put there.
 dist-hook: dist-commit

@@ -3,14 +3,27 @@
 # shellcheck disable=SC2034,SC2154 # The scripts set $top, and use the other variables.
 
 all_parts='default sanitizers races lint distcheck sim mutations fuzz deploy faults clients interop manual'
-record=  # The file of the commit. It has the lines "PART passed" and "PART failed NAME", and only grows.
+commit=  # The commit under test, once its record is open.
 pending= # While a run is recorded: a directory for each part, with a file for each check that has not passed yet.
 
-# These parts take hours, and read none of these paths. Their results hold for every commit that differs only there.
-# The list names what they cannot read, so that a forgotten path only causes another run.
+# Results are lines in the files of this directory, which only grow: "PART passed COMMIT" and "PART failed NAME". A file is named
+# after a commit, or after a hash of all paths except those that some parts ignore. A pass in such a file holds for every commit
+# that differs only in the ignored paths. The lists name what to ignore, so that a forgotten path only causes another run.
+records=
+declare -A file_of=() # By part: the name of the file that has its pass.
+
+# Some tests read pages, but CI runs those on the release's own commit. docs/compatibility.md lists the releases to test, so it
+# is never ignored.
+ignored_by_all='.*\.md$|tests/(manual|deploy|interop)/|tools/release$|tools/compare/(modes|lib|report|turns)/'
+ignored_by_all+='|tools/compare/bench-(compare|recovery)$|tests/unit/tools/(test_bench_all$|bench_outputs/)'
+ignored_by_core='(clients/(typescript|python/(src|docs|tests))|docs/internals|examples|tests/console)/|clients/Makefile\.inc$'
+ignored_by_clients='tests/(unit|sim|fuzz|faults|cluster)/'
+never_ignored=(docs/compatibility.md clients/python/tests/launcher.py)
+
 core_parts='sanitizers races sim mutations fuzz'
-unread_by_core='(clients/(typescript|python/(src|docs))|docs/internals|examples|tests/(console|deploy|interop|manual))/|(README|CONTRIBUTING)\.md$'
-core_record= # Their file, which is named after a hash of all other paths.
+# These parts read no page, so their failures also last as long as their hash. Any other failure is recorded for the commit,
+# because a corrected page must be able to clear it.
+parts_without_pages='races sim mutations fuzz'
 
 # Root may run the tests in another user's clone.
 git_here() { git -c safe.directory='*' --no-optional-locks -C "$top" "$@"; }
@@ -22,22 +35,37 @@ clean_commit() {
         git_here rev-parse --verify -q HEAD
 }
 
-# open_record: fails unless the source is a commit. The file is in Git's directory, which "tools/dev clean" keeps.
-open_record() {
-    local commit
-    commit=$(clean_commit) || return 1
-    record=$(cd "$top" && realpath "$(git_here rev-parse --git-common-dir)")/holdfast-tests/$commit
-    core_record=${record%/*}/core-$(git_here ls-tree -r "$commit" | grep -vE $'\t'"($unread_by_core)" | git_here hash-object --stdin)
+# share_record PARTS [PATTERN]: name the file of these parts after all paths that match neither the pattern nor ignored_by_all.
+share_record() {
+    local part hash
+    hash=$({
+        git_here ls-tree -r "$commit" | grep -vE $'\t'"($ignored_by_all${2:+|$2})"
+        git_here ls-tree "$commit" "${never_ignored[@]}"
+    } | git_here hash-object --stdin)
+    for part in $1; do file_of[$part]=paths-$hash; done
 }
 
-# record_of PART
-record_of() { if [[ " $core_parts " == *" $1 "* ]]; then echo "$core_record"; else echo "$record"; fi; }
+# open_record: fails unless the source is a commit. The files are in Git's directory, which "tools/dev clean" keeps.
+open_record() {
+    commit=$(clean_commit) || return 1
+    records=$(cd "$top" && realpath "$(git_here rev-parse --git-common-dir)")/holdfast-tests
+    share_record "$core_parts" "$ignored_by_core"
+    share_record 'default faults'
+    share_record clients "$ignored_by_clients"
+}
+
+# passes_of PART, failures_of PART: the file that has them.
+passes_of() { echo "$records/${file_of[$1]:-$commit}"; }
+failures_of() { if [[ " $parts_without_pages " == *" $1 "* ]]; then passes_of "$1"; else echo "$records/$commit"; fi; }
+
+# passed_on PART: the commit of its last pass that holds for this one, if there is any.
+passed_on() { grep -s "^$1 passed " "$(passes_of "$1")" | tail -n 1 | cut -d ' ' -f 3 || true; }
 
 # status_of PART: "failed", "passed" or "missing". A later pass does not undo a failure.
 status_of() {
-    if grep -qs "^$1 failed" "$(record_of "$1")"; then
+    if grep -qs "^$1 failed" "$(failures_of "$1")"; then
         echo failed
-    elif grep -qsx "$1 passed" "$(record_of "$1")"; then
+    elif [ -n "$(passed_on "$1")" ]; then
         echo passed
     else
         echo missing
@@ -51,13 +79,17 @@ parts_that_are() {
 }
 
 describe_record() {
-    local commit=${record##*/} part failed_parts missing_parts
+    local part earlier failed_parts missing_parts
+    for part in $(parts_that_are passed | tr , ' '); do
+        earlier=$(passed_on "$part")
+        [ "$earlier" = "$commit" ] || echo "The part $part passed on ${earlier:0:8}, which differs only in files that it ignores."
+    done
     failed_parts=$(parts_that_are failed)
     missing_parts=$(parts_that_are missing)
     [ -n "$failed_parts$missing_parts" ] || echo "Every part of the full tests has passed on ${commit:0:8}."
     if [ -n "$failed_parts" ]; then
         echo "These parts of the full tests have failed on ${commit:0:8}, so a release needs a new commit:"
-        for part in ${failed_parts//,/ }; do sed -n "s/^$part failed /  $part: /p" "$(record_of "$part")"; done | sort -u
+        for part in ${failed_parts//,/ }; do sed -n "s/^$part failed /  $part: /p" "$(failures_of "$part")"; done | sort -u
     fi
     [ -z "$missing_parts" ] || printf '%s\n' "These parts of the full tests have not passed on ${commit:0:8} yet: $missing_parts" \
         'To run them: tools/dev test --full --resume'
@@ -85,7 +117,7 @@ begin_record() {
         say "this run is not recorded for a release, because $obstacle"
         return
     fi
-    { mkdir -p "${record%/*}" && touch "$record" "$core_record"; } || die "cannot record the results in $record"
+    { mkdir -p "$records" && touch "$records/$commit"; } || die "cannot record the results in $records"
     pending=$builds/pending
     rm -rf "$pending"
     for part in $parts; do
@@ -112,12 +144,12 @@ record_pass() {
     ! grep -qaE '(\*\*\*|^lint:) NOT RUN' "${3:-/dev/null}" || return 0
     rm "$pending/$1/${2//\//:}"
     rmdir "$pending/$1" 2>/dev/null || return 0 # Others are pending.
-    if [ "$(clean_commit)" = "${record##*/}" ]; then
-        echo "$1 passed" >>"$(record_of "$1")"
+    if [ "$(clean_commit)" = "$commit" ]; then
+        echo "$1 passed $commit" >>"$(passes_of "$1")"
     else
         say "the part $1 is not recorded, because the source has changed during the run"
     fi
 }
 
 # record_failure PART CHECK
-record_failure() { [[ -z $pending || $1 == build ]] || echo "$1 failed $2" >>"$(record_of "$1")"; }
+record_failure() { [[ -z $pending || $1 == build ]] || echo "$1 failed $2" >>"$(failures_of "$1")"; }

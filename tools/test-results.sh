@@ -98,7 +98,7 @@ count_program() {
     esac
 }
 
-# count_recorded PART: one that an earlier run has finished on this commit counts as one test.
+# count_recorded PART: one that an earlier run has finished for this commit counts as one test.
 count_recorded() {
     if [ "$(status_of "$1")" = passed ]; then
         passed=$((passed + 1))
@@ -143,7 +143,7 @@ finish() {
             printf '\nFailures:\n%s' "$reasons"
             report_clock_jump
         fi
-        [ -z "$record" ] || { echo && describe_record; }
+        [ -z "$records" ] || { echo && describe_record; }
     } >&2
     say 'done'
     if [ "$skipped" -gt 0 ]; then
