@@ -1,7 +1,7 @@
 # The command line, the benchmarks, and the developer's scripts.
 
 bin_PROGRAMS = holdfast holdfast-bench
-noinst_PROGRAMS = tools/compare/bench-delivery tools/compare/bench-floor tools/compare/bench-wan
+noinst_PROGRAMS = tools/compare/bench-floor tools/compare/bench-wan
 if HAVE_NGHTTP2
 noinst_PROGRAMS += tools/compare/bench-etcd
 endif
@@ -43,7 +43,6 @@ EXTRA_DIST += \
 	tools/version \
 	tools/compare/bench-compare \
 	tools/compare/bench-recovery \
-	tools/compare/consoles.mjs \
 	tools/compare/large \
 	tools/compare/lib \
 	tools/compare/modes \
@@ -154,8 +153,6 @@ holdfast_SOURCES = tools/commands/holdfast.c
 holdfast_LDADD = libtools.a libversion.a $(ROOMS)
 holdfast_bench_SOURCES = tools/bench/holdfast-bench.c
 holdfast_bench_LDADD = libtools.a libversion.a $(ROOMS)
-tools_compare_bench_delivery_SOURCES = tools/compare/bench-delivery.c
-tools_compare_bench_delivery_LDADD = libbase.a
 tools_compare_bench_etcd_SOURCES = tools/compare/bench-etcd.c
 tools_compare_bench_etcd_CFLAGS = $(AM_CFLAGS) $(NGHTTP2_CFLAGS)
 tools_compare_bench_etcd_LDADD = libtools.a libbase.a $(NGHTTP2_LIBS) -lm

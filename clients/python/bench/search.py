@@ -15,7 +15,6 @@ from statistics import median
 from typing import Any
 
 import numpy as np
-from checkpoints import median_and_range
 from langgraph.store.base import BaseStore, PutOp
 from langgraph.store.postgres import PostgresStore
 
@@ -27,6 +26,11 @@ TOPICS = 32  # Real embeddings vary in far fewer directions than they have dimen
 QUERIES = 20
 KINDS = 10  # The filter selects one.
 BATCH = 200
+
+
+def median_and_range(values: list[float], digits: int) -> str:
+    middle, least, most = (f"{pick(values):.{digits}f}" for pick in (median, min, max))
+    return middle if least == most else f"{middle} ({least} to {most})"
 
 
 def make_vectors(count: int) -> Any:

@@ -19,8 +19,7 @@ from pathlib import Path
 from statistics import median
 from threading import Event
 
-from checkpoints import median_and_range
-from search import cpu_ms, make_vectors
+from search import cpu_ms, make_vectors, median_and_range
 
 from holdfast_client import Holdfast, encode_vector
 

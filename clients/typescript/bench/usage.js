@@ -10,7 +10,7 @@ async function scrape(endpoint) {
     lines.filter((line) => pattern.test(line)).reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0)
 }
 
-export async function readOnce(endpoints) {
+async function readOnce(endpoints) {
   const nodes = await Promise.all(endpoints.map(scrape))
   const total = (pattern) => nodes.reduce((sum, node) => sum + node(pattern), 0)
   const [first] = nodes

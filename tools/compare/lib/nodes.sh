@@ -6,7 +6,6 @@ work=$(mktemp -d "$parent/bench-compare-XXXXXX")
 declare -a pids=() api=() peer=()
 system=
 daemon= # Instead of that of --build.
-joiner_data=
 postgres_pid=
 standby_pid=
 redis_pid=
@@ -69,7 +68,6 @@ clean_up() {
     end_redis
     end_rgw
     rm -rf "$work"
-    [ -z "$joiner_data" ] || rm -rf "$joiner_data"
 }
 trap clean_up EXIT
 trap 'exit 1' INT TERM
@@ -98,7 +96,7 @@ await() {
 
 choose_ports() {
     local node
-    for node in 1 2 3 4; do # The fourth one joins, if any does.
+    for node in 1 2 3; do
         take_port "api[$node]"
         take_port "peer[$node]"
     done
@@ -114,14 +112,6 @@ start_holdfast_node() {
         --initial-cluster "n1=127.0.0.1:${peer[1]},n2=127.0.0.1:${peer[2]},n3=127.0.0.1:${peer[3]}" \
         2>>"$work/n$1.log" &
     pids[$1]=$!
-}
-
-start_holdfast_joiner() {
-    joiner_data=$(mktemp -d "${joiner_parent:-$work/holdfast}/bench-joiner-XXXXXX")
-    "$build/holdfastd" --name n4 --data-dir "$joiner_data" --role standby --archive "$archive" \
-        --api-address "127.0.0.1:${api[4]}" --peer-address "127.0.0.1:${peer[4]}" \
-        --join "$holdfast_endpoints" 2>>"$work/n4.log" &
-    pids[4]=$!
 }
 
 start_etcd_node() {

@@ -10,31 +10,13 @@ install_pgvector() {
     micromamba create -q -y -p "$top/build-pgvector" --override-channels -c conda-forge postgresql=18 pgvector >&2
 }
 
-# One node of each build, and each is a cluster of its own.
-compare_builds() {
-    local node builds=([1]="$build" [2]="$earlier")
-    choose_ports
-    system=holdfast
-    for node in 1 2; do
-        "${builds[node]}/holdfastd" --name "n$node" --data-dir "$work/single$node" --archive none --api-address "127.0.0.1:${api[node]}" \
-            --peer-address "127.0.0.1:${peer[node]}" --initial-cluster "n$node=127.0.0.1:${peer[node]}" 2>>"$work/n$node.log" &
-        pids[node]=$!
-        wait_ready $node
-    done
-    "$python" "$program/search_builds.py" "$rounds" "$items" "127.0.0.1:${api[1]}" "${pids[1]}" "127.0.0.1:${api[2]}" "${pids[2]}"
-    end_nodes TERM
-}
-
 run_search() {
     local program=$top/clients/python/bench
-    [[ ,$parts =~ ^(,(stores|costs|chats|builds))+$ ]] || die "--parts $parts is not a list of stores, costs, chats and builds"
-    [[ $parts != *builds* || -n $earlier ]] || die 'the part "builds" requires --earlier'
-    [[ $parts = *builds* || -z $earlier ]] || die 'only the part "builds" uses --earlier'
+    [[ ,$parts =~ ^(,(stores|costs|chats))+$ ]] || die "--parts $parts is not a list of stores, costs and chats"
     [ -n "$python" ] || install_python_packages
     export PYTHONPATH=$top/clients/python/src OPENBLAS_NUM_THREADS=1
     describe_machine
-    [ -z "$earlier" ] || compare_builds
-    [ "$parts" = builds ] || start_fresh holdfast
+    start_fresh holdfast
     if [[ ,$parts, == *,stores,* ]]; then
         install_pgvector
         start_postgres
