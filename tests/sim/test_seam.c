@@ -42,6 +42,8 @@ struct fixture {
     uint64_t needed;             /* The state is to be durable through this index. */
 };
 
+/* --- The fixture --- */
+
 static void look_for_changes(struct fixture *f, const struct raft_append_entries *append)
 {
     struct seam_view view;
@@ -287,6 +289,8 @@ static unsigned count_attempts_until(struct fixture *f, uint64_t until_ms)
     return f->n_asked;
 }
 
+/* --- Elections, and messages that arrive late --- */
+
 static void a_long_timeout_does_not_delay_the_first_election(void **state)
 {
     struct fixture *f = *state;
@@ -383,6 +387,8 @@ static void what_a_leader_knows_is_not_said_again_at_once(void **state)
     receive_heartbeat(f, 6, 1);
     assert_int_equal(f->n_results, 3);
 }
+
+/* --- The leader replicates and commits --- */
 
 /* @id has all that it was sent, or says what it lacks. */
 static void receive_stored(struct fixture *f, uint64_t id)
@@ -541,6 +547,8 @@ static void a_refusal_from_a_later_term_deposes_the_leader(void **state)
     assert_int_not_equal(view_of(f).state, SEAM_LEADER);
     assert_int_equal(view_of(f).term, 9);
 }
+
+/* --- The log and state transfers --- */
 
 /* Two commands of 8 bytes behind @previous, written together. */
 static void receive_two_entries(struct fixture *f, uint64_t term, uint64_t previous)
@@ -711,6 +719,8 @@ static void entries_leave_the_log_within_a_day(void **state)
     assert_in_range(f->disk.n_entries, 5, 10);
 }
 
+/* --- Votes --- */
+
 static void receive_request_vote(struct fixture *f, uint64_t term, uint64_t last_index,
                                  bool is_pre_vote)
 {
@@ -784,6 +794,8 @@ static void a_candidate_that_is_refused_learns_the_higher_term(void **state)
     assert_true(f->vote_term >= 5);
 }
 
+/* --- Flow control and conflicts --- */
+
 static enum status propose_bytes(struct fixture *f, size_t size)
 {
     static uint8_t entry[LIMIT_WINDOW_BYTES / 4];
@@ -851,6 +863,8 @@ static void a_conflict_moves_the_hint_back_but_not_below_the_commit_index(void *
     assert_int_equal(hint_after_conflict(f, 64), 1);
 }
 
+/* --- Handovers --- */
+
 static void begin_handover(struct fixture *f)
 {
     run_to_leader(f);
@@ -886,6 +900,8 @@ static void a_handover_that_is_not_answered_lets_proposals_continue(void **state
     assert_int_equal(propose_bytes(f, 8), STATUS_OK);
     assert_int_equal(f->n_orders, 0);
 }
+
+/* --- Timeouts on slow or long links --- */
 
 /* For how long this node keeps its state while @id sends a message that never ends. */
 static uint64_t endure_sending_ms(struct fixture *f, uint64_t id)
