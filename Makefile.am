@@ -27,7 +27,7 @@ ROOMS = libapi.a $(LLHTTP_LIBRARY) libraftroom.a $(RAFT_LIBS) libraftroom.a $(RA
 	$(JANSSON_LIBS) $(XXHASH_LIBS) $(ZSTD_LIBS) $(CRYPTO_LIBS) $(CURL_LIBS) $(PQ_LIBS) $(UV_LIBS) \
 	$(EXPAT_LIBS) -lm
 # For the tests.
-LDADD = tests/lib/libtests.a libtools.a $(ROOMS) $(CMOCKA_LIBS)
+LDADD = tests/lib/base/select_cases.$(OBJEXT) tests/lib/libtests.a libtools.a $(ROOMS) $(CMOCKA_LIBS)
 
 include base/Makefile.inc
 include storage/Makefile.inc

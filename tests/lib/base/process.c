@@ -1,7 +1,6 @@
 #include "tests/lib/base/process.h"
 
 #include <fcntl.h>
-#include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -12,8 +11,6 @@
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "tests/lib/base/patience.h"
 
@@ -45,12 +42,6 @@ static void on_alarm(int number)
     (void)written; /* Nobody is left to be told. */
     end_all();
     _exit(EXIT_FAILURE);
-}
-
-/* cmocka reads this variable itself only from version 2. */
-__attribute__((constructor)) static void select_cases(void)
-{
-    cmocka_set_test_filter(getenv("CMOCKA_TEST_FILTER"));
 }
 
 void process_limit_test(unsigned limit_s)
