@@ -36,7 +36,7 @@ static enum status take(struct slice text, const char *source, char value[AUTHOR
         return error_set(error, STATUS_INVALID, "%s contains a corrupted token: copy it again",
                          source);
     }
-    (void)snprintf(value, AUTHORIZATION_BYTES, "Bearer %s", token); /* Fits. */
+    (void)snprintf(value, AUTHORIZATION_BYTES, "Bearer %s", token); /* Cannot be truncated. */
     return STATUS_OK;
 }
 
@@ -93,7 +93,8 @@ enum status authorization_read(const char *path, char value[AUTHORIZATION_BYTES]
     return status;
 }
 
-/* Can nobody read what is sent to @node? libcurl never asks a name server for localhost. */
+/* True if the connection to @node is encrypted or stays on this machine. The name "localhost" is
+ * safe because libcurl never resolves it through DNS. */
 static bool is_private(const struct address *node)
 {
     struct sockaddr_storage socket;

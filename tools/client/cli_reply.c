@@ -3,7 +3,7 @@
 #include <jansson.h>
 #include <string.h>
 
-/* What follows /v1/namespaces/NAME in the path; empty if it is another one. */
+/* The part of the path after /v1/namespaces/NAME; empty if the path has a different prefix. */
 static struct slice below_namespace(const struct client_request *request)
 {
     const struct slice prefix = slice_of_string("/v1/namespaces/");
@@ -28,7 +28,8 @@ static bool has_own_field(const struct exchange_answer *answer)
     return exchange_field(answer, "Holdfast-Revision").size > 0;
 }
 
-/* "12" and W/"12", also with the suffix that a compressing proxy adds. */
+/* True if the ETag is a revision, such as "12" or W/"12". Allows the suffix that a compressing
+ * proxy adds. */
 static bool has_revision_as_tag(const struct exchange_answer *answer)
 {
     char tag[64] = "";
@@ -39,7 +40,7 @@ static bool has_revision_as_tag(const struct exchange_answer *answer)
     return n > 0 && (digits[n + 1] == '"' || digits[n + 1] == '-');
 }
 
-/* Each JSON response of a route under /v1 has one of these. */
+/* True if the body has a member listed here. Every JSON response under /v1 has at least one. */
 static bool has_known_member(const struct exchange_answer *answer)
 {
     static const char *const members[] = {

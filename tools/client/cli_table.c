@@ -10,18 +10,18 @@
 #include "tools/client/cli_text.h"
 
 #define GAP         2
-#define MIN_FIRST   8  /* A first column that would be narrower is no column. */
-#define MIN_TEXT    10 /* Of a last column of text. */
-#define INDENTATION 4  /* Of the further lines of a row. */
+#define MIN_FIRST   8  /* With less room for the first column, rows span several lines. */
+#define MIN_TEXT    10 /* Width reserved for a final free-text column. */
+#define INDENTATION 4  /* Indentation of a row's continuation lines. */
 #define ELLIPSIS    "\xe2\x80\xa6"
 
-/* How the columns are laid out. */
+/* The layout of the visible columns. The arrays are indexed by display position. */
 struct layout {
-    size_t n;                          /* Columns that are shown, */
-    size_t columns[TABLE_MAX_COLUMNS]; /* which, */
-    size_t widths[TABLE_MAX_COLUMNS];  /* and how wide: by their place in the row. */
-    bool breaks[TABLE_MAX_COLUMNS];    /* A new line begins before it. */
-    size_t text_width;                 /* To which a last column of text is cut. */
+    size_t n;                          /* Number of visible columns. */
+    size_t columns[TABLE_MAX_COLUMNS]; /* Column index in the table. */
+    size_t widths[TABLE_MAX_COLUMNS];
+    bool breaks[TABLE_MAX_COLUMNS]; /* True if the column starts a new line. */
+    size_t text_width;              /* A final free-text column is truncated to this width. */
 };
 
 /* --- Cells --- */
@@ -63,7 +63,7 @@ void table_add_format(struct table *table, const char *format, ...)
     va_list args;
 
     va_start(args, format);
-    (void)vsnprintf(text, sizeof text, format, args); /* A longer cell is cut. */
+    (void)vsnprintf(text, sizeof text, format, args); /* An overlong cell is truncated. */
     va_end(args);
     table_add_string(table, text);
 }
@@ -72,7 +72,7 @@ void table_add_format(struct table *table, const char *format, ...)
 
 static size_t n_rows(const struct table *table)
 {
-    return table->n_cells / table->n_columns; /* With the heading. */
+    return table->n_cells / table->n_columns; /* Includes the heading row. */
 }
 
 static const char *cell_of(const struct table *table, size_t row, size_t column)
@@ -90,7 +90,7 @@ static bool is_empty(const char *text)
     return text[0] == '\0' || strcmp(text, "-") == 0;
 }
 
-/* The first column is shown in any case, and all are if there are no rows. */
+/* Empty columns are hidden, unless they come first or the table has only a heading. */
 static bool is_shown(const struct table *table, size_t column)
 {
     bool has_value = column == 0 || n_rows(table) == 1;
@@ -101,7 +101,8 @@ static bool is_shown(const struct table *table, size_t column)
     return has_value;
 }
 
-/* The widest cell of a column that is at most @limit wide; the heading is always among them. */
+/* Width of the widest cell in @column, ignoring cells wider than @limit. The heading always
+ * counts. */
 static size_t widest(const struct table *table, size_t column, size_t limit)
 {
     size_t result = width_of(cell_of(table, 0, column));
@@ -119,7 +120,7 @@ static bool is_text(const struct table *table, size_t column)
     return table->ends_with_text && column + 1 == table->n_columns;
 }
 
-/* Fill one line after the other. */
+/* Start a new line at each column that would exceed @width. */
 static void break_lines(struct layout *layout, size_t width)
 {
     size_t used = layout->widths[0];
@@ -160,10 +161,10 @@ static void lay_out(const struct table *table, size_t width, struct layout *layo
 static void end_line(struct buffer *out)
 {
     while (out->size > 0 && out->data[out->size - 1] == ' ') {
-        out->size--; /* No line ends with blanks. */
+        out->size--; /* Trim trailing spaces. */
     }
     if (out->size > 0 && out->data[out->size - 1] == '\n') {
-        return; /* Nor is there one for columns that are empty in this row. */
+        return; /* Omit a line whose cells are all empty. */
     }
     buffer_append_byte(out, '\n');
 }
@@ -204,7 +205,8 @@ static void print_row(const struct table *table, const struct layout *layout, si
         if (i + 1 == layout->n || layout->breaks[i + 1]) {
             continue;
         }
-        if (width > layout->widths[i]) { /* A name that is longer than its column. */
+        /* After an overlong name in the first column, continue the row on the next line. */
+        if (width > layout->widths[i]) {
             end_line(out);
             width = 0;
         }

@@ -11,16 +11,17 @@
  * kernel, and timeout(1) signals both its child and the process group. */
 #define SAME_EVENT_MS 1000u
 
-static _Atomic uint64_t kills_from_ms; /* 0: no signal has come. */
+/* From this time on, another signal kills the process. 0 until the first signal arrives. */
+static _Atomic uint64_t kills_from_ms;
 
 static void on_signal(int number)
 {
-    const uint64_t now_ms = clock_ms(); /* Only clock_gettime(), which a handler may call. */
+    const uint64_t now_ms = clock_ms(); /* Async-signal-safe: only calls clock_gettime(). */
     uint64_t from_ms = 0;
 
     if (!atomic_compare_exchange_strong(&kills_from_ms, &from_ms, now_ms + SAME_EVENT_MS) &&
         now_ms >= from_ms) {
-        (void)signal(number, SIG_DFL); /* Both fail only for an unknown signal. */
+        (void)signal(number, SIG_DFL); /* signal() and raise() fail only for an invalid signal. */
         (void)raise(number);
     }
 }

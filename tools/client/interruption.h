@@ -1,5 +1,5 @@
-/* Ctrl-C for commands that have to clean up: the first SIGINT, SIGTERM or SIGHUP only sets a flag,
- * and another one, at least a second later, kills the process. Any thread. */
+/* Ctrl-C handling for commands that must clean up. The first SIGINT, SIGTERM or SIGHUP only sets
+ * a flag; another one at least a second later kills the process. Thread-safe. */
 #ifndef HOLDFAST_TOOLS_INTERRUPTION_H
 #define HOLDFAST_TOOLS_INTERRUPTION_H
 
@@ -7,13 +7,13 @@
 
 #include "base/core/error.h"
 
-/* Signals that the process was started to ignore, as by nohup, stay ignored. */
+/* Install the handlers. Signals that are already ignored, as under nohup, stay ignored. */
 void interruption_catch(void);
 
-/* STATUS_CANCELED once a signal has come. @error may be NULL. */
+/* Returns STATUS_CANCELED once a signal has been received. @error may be NULL. */
 MUST_USE enum status interruption_check(struct error *error);
 
-/* The same as a callback for repositories. @data is not used. */
+/* interruption_check() as an is_canceled callback for repositories. @data is unused. */
 bool interruption_is_canceled(void *data);
 
 #endif

@@ -33,12 +33,12 @@ enum status node_socket_find(const char *directory, char path[NODE_SOCKET_BYTES]
         return error_set(error, STATUS_INVALID, "the path \"%s\" is too long for a socket",
                          directory);
     }
-    (void)snprintf(path, NODE_SOCKET_BYTES, "%s" NAME, directory); /* Fits. */
+    (void)snprintf(path, NODE_SOCKET_BYTES, "%s" NAME, directory); /* Cannot be truncated. */
     if (access(path, R_OK | W_OK) == 0) {
         return STATUS_OK;
     }
     is_forbidden = errno == EACCES;
-    (void)files_error("connect to", path, &cause); /* Told below. */
+    (void)files_error("connect to", path, &cause); /* Only formats @cause, reported below. */
     return error_set(error, STATUS_INVALID, "%s: %s", cause.text,
                      is_forbidden ? "run this with sudo or as the node's user"
                                   : "is this the data directory of a running node?");

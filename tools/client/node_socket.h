@@ -1,5 +1,5 @@
-/* The socket of the node on this machine, in its data directory. Whoever can open it needs no
- * token: root, and the user that the node runs as. */
+/* The local node's Unix socket, in its data directory. Users who can open the socket (root and
+ * the node's own user) need no token. */
 #ifndef HOLDFAST_TOOLS_NODE_SOCKET_H
 #define HOLDFAST_TOOLS_NODE_SOCKET_H
 
@@ -7,12 +7,13 @@
 
 #include "base/core/error.h"
 
-#define NODE_SOCKET_BYTES 108u /* Of a path, as sockaddr_un has it. */
+#define NODE_SOCKET_BYTES 108u /* Size of sockaddr_un.sun_path. */
 
-/* Is @endpoint a data directory, and no address? */
+/* True if @endpoint names a data directory rather than a network address. */
 bool node_socket_is_meant(const char *endpoint);
 
-/* STATUS_INVALID, with what to do: there is none, or this user cannot open it. */
+/* Store the path of the socket in @directory in @path. Returns STATUS_INVALID, with advice in
+ * @error, if the path is too long, the socket is missing, or this user cannot open it. */
 MUST_USE enum status node_socket_find(const char *directory, char path[NODE_SOCKET_BYTES],
                                       struct error *error);
 

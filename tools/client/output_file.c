@@ -15,12 +15,12 @@
 #include "base/core/memory.h"
 #include "base/os/files.h"
 
-#define MAX_LINKS 40 /* As many as the system follows. */
+#define MAX_LINKS 40 /* The kernel's limit on chained symbolic links. */
 
-/* --- What the path stands for --- */
+/* --- Path resolution --- */
 
-/* The descriptor that @path names, or -1. Opening such a path would begin at the start of a file
- * that the shell has opened to append to. */
+/* The file descriptor that @path names, or -1. Such a path must not be reopened: that would
+ * write from offset 0 of a file that the shell opened for appending. */
 static int named_descriptor(const char *path)
 {
     static const char *const directories[] = {"/dev/fd/", "/proc/self/fd/"};
@@ -48,7 +48,7 @@ static bool is_same_file(const struct stat *a, const struct stat *b)
     return a->st_dev == b->st_dev && a->st_ino == b->st_ino;
 }
 
-/* Where a link in @from leads to, for free(). */
+/* Resolve @target, the content of the symbolic link @from. The caller frees the result. */
 static char *join_link(const char *from, const char *target)
 {
     char *copy = memory_copy_string(from);
@@ -60,7 +60,7 @@ static char *join_link(const char *from, const char *target)
     return joined;
 }
 
-/* The file behind all symbolic links, which need not be there yet; for free(). */
+/* Follow symbolic links to the final path, which need not exist. The caller frees the result. */
 static char *follow_links(const char *path)
 {
     char *current = memory_copy_string(path);
@@ -71,7 +71,7 @@ static char *follow_links(const char *path)
         char *next;
 
         if (size < 0) {
-            break; /* No link. Whatever else is wrong with it, opening it will tell. */
+            break; /* Not a link. Any other error is reported when the file is opened. */
         }
         target[size] = '\0';
         next = join_link(current, target);
@@ -96,7 +96,7 @@ static enum status take_stream(struct output_file *file, int fd, const char *pat
                          "output or specify a file",
                          path);
     }
-    (void)signal(SIGPIPE, SIG_IGN); /* Only fails for a signal that there is not. */
+    (void)signal(SIGPIPE, SIG_IGN); /* Fails only for an invalid signal. */
     file->fd = fd;
     file->is_stream = true;
     file->is_stdout = fstat(fd, &here) == 0 && !S_ISCHR(here.st_mode) &&
@@ -115,7 +115,8 @@ static enum status open_stream(struct output_file *file, const char *path, int n
 
 /* --- Regular files --- */
 
-/* Is @fd still what is called @path? Another command may have finished that, or given it up. */
+/* True if @path still names the file open as @fd. Another command may have renamed or deleted
+ * it. */
 static bool is_still(int fd, const char *path)
 {
     struct stat opened;
@@ -124,8 +125,8 @@ static bool is_still(int fd, const char *path)
     return fstat(fd, &opened) == 0 && stat(path, &there) == 0 && is_same_file(&opened, &there);
 }
 
-/* One that an earlier command left is used again; the lock tells whether that command still runs.
- */
+/* Open and lock PATH.partial. A file left by an earlier command is reused, unless that command
+ * is still running and holds the lock. */
 static enum status open_partial(struct output_file *file, struct error *error)
 {
     for (;;) {
@@ -178,7 +179,7 @@ enum status output_file_open(const char *path, struct output_file *file, struct 
 
 enum status output_file_finish(struct output_file *file, struct error *error)
 {
-    /* Pipes and the like cannot be synced, and need not be. */
+    /* Ignore fsync() errors that only mean that a stream, such as a pipe, cannot be synced. */
     if (fsync(file->fd) != 0 && !(file->is_stream && errno != EIO && errno != ENOSPC)) {
         return files_error("write", file->is_stream ? "the output" : file->partial, error);
     }
@@ -196,9 +197,9 @@ enum status output_file_finish(struct output_file *file, struct error *error)
 void output_file_close(struct output_file *file)
 {
     if (file->partial != NULL) {
-        (void)unlink(file->partial); /* At worst the next command uses it. */
+        (void)unlink(file->partial); /* On failure, the next command reuses the file. */
     }
-    (void)close(file->fd); /* What matters was synced, or is of no use. */
+    (void)close(file->fd); /* The data was either synced or is being discarded. */
     free(file->path);
     free(file->partial);
 }

@@ -1,10 +1,9 @@
-/* The file that a command writes for its user.
+/* The output file of a command.
  *
- * A regular file is replaced only when the new one is whole: until then that grows beside it, as
- * PATH.partial. Anything else, such as a device or a pipe, is written to as it is, and never
- * replaced. "-" is standard output.
+ * A regular file is written as PATH.partial, and replaces PATH only when complete. Anything else,
+ * such as a device or a pipe, is written in place and never replaced. "-" means standard output.
  *
- * One thread. */
+ * Not thread-safe. */
 #ifndef HOLDFAST_TOOLS_OUTPUT_FILE_H
 #define HOLDFAST_TOOLS_OUTPUT_FILE_H
 
@@ -14,23 +13,23 @@
 
 struct output_file {
     int fd;
-    bool is_stream; /* It takes the bytes once, in their order, and cannot be read. */
-    bool is_stdout; /* Nothing else may be printed there. */
+    bool is_stream; /* Sequential writes only: no seeking or reading back. */
+    bool is_stdout; /* The file is standard output, so the caller must print nothing else there. */
     /* Private. */
-    char *path; /* What is replaced in the end; NULL: a stream. */
+    char *path; /* Final path of a regular file; NULL for a stream. */
     char *partial;
 };
 
-/* STATUS_INVALID: a directory, or a terminal. STATUS_BUSY: another command writes this file. A pipe
- * is waited for until somebody reads it. From here on, writing to a pipe that nobody reads any more
- * fails, and does not end the process. */
+/* Returns STATUS_INVALID for a directory or terminal, and STATUS_BUSY if another command is
+ * writing the file. Opening a FIFO blocks until it has a reader. Opening any stream makes the
+ * process ignore SIGPIPE, so that writes to a closed pipe fail instead of killing it. */
 MUST_USE enum status output_file_open(const char *path, struct output_file *file,
                                       struct error *error);
 
-/* All was written: make it durable, and put it in its place. */
+/* Call after the last write: sync the file and rename it to its final path. */
 MUST_USE enum status output_file_finish(struct output_file *file, struct error *error);
 
-/* Without output_file_finish() before, what was there is still there. */
+/* If output_file_finish() was not called, an existing regular file is left unchanged. */
 void output_file_close(struct output_file *file);
 
 #endif
