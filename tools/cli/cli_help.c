@@ -1,4 +1,4 @@
-/* The help of holdfast, made from the tables of commands and flags, 80 columns wide. */
+/* Generates holdfast's help text, 80 columns wide, from the command and flag tables. */
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,10 +7,10 @@
 #include "tools/cli/cli_command.h"
 
 #define WIDTH 80
-#define LEFT  28 /* Of a command or flag, in front of what it does. */
+#define LEFT  28 /* Width of the column of command and flag names. */
 
-/* Append the words of @text, and go on in a new line at @indentation where the width ends. @column:
- * where the line is now. A line never begins with a dash, or a word would look like a flag. */
+/* Append @text, word-wrapped at WIDTH. @column is the current output column; continuation lines
+ * are indented by @indentation. Never breaks before a dash, which would look like a flag. */
 static void append_wrapped(struct buffer *out, const char *text, size_t column, int indentation)
 {
     while (*text != '\0') {
@@ -42,7 +42,7 @@ static void append_row(struct buffer *out, const char *left, const char *right)
     append_wrapped(out, right, (strlen(left) > LEFT ? strlen(left) : LEFT) + 4, LEFT + 4);
 }
 
-/* Paragraphs are wrapped; lines that begin with a blank, and headings before them, are examples. */
+/* Append help text. Paragraphs are word-wrapped; indented lines (examples) are copied verbatim. */
 static void append_text(struct buffer *out, const char *text)
 {
     while (*text != '\0') {

@@ -45,7 +45,7 @@ static enum status take(void *data, struct slice bytes, struct error *error)
     return save->take(save->data, bytes, error);
 }
 
-/* Returns the path without the parameter, for free(). */
+/* Add max_age_ms to the query. Returns the previous path, which the caller frees. */
 static char *add_max_age(struct client_request *request, uint64_t ms)
 {
     struct buffer before = BUFFER_EMPTY;
@@ -53,7 +53,7 @@ static char *add_max_age(struct client_request *request, uint64_t ms)
 
     buffer_append_slice(&before, buffer_slice(&request->path));
     buffer_append_byte(&before, 0);
-    (void)snprintf(text, sizeof text, "%" PRIu64, ms); /* Fits. */
+    (void)snprintf(text, sizeof text, "%" PRIu64, ms); /* Cannot be truncated. */
     cli_add_query(request, "max_age_ms", text);
     return (char *)before.data;
 }
@@ -131,7 +131,8 @@ enum cli_exit cli_save_run(struct cli *cli, struct client_request *request, stru
 void cli_save_print(struct cli *cli, const struct cli_save *save, struct buffer *summary)
 {
     if (save->file.is_stdout) {
-        (void)fwrite(summary->data, 1, summary->size, stderr); /* Nobody else could be told. */
+        /* A failure to write to standard error cannot be reported. */
+        (void)fwrite(summary->data, 1, summary->size, stderr);
     } else {
         buffer_append_slice(&cli->out, buffer_slice(summary));
     }

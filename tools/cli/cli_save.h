@@ -1,4 +1,4 @@
-/* Saving a file that a node writes for the request: a snapshot or an export. One thread. */
+/* Downloads a snapshot or an export from a node into a file. Not thread-safe. */
 #ifndef HOLDFAST_TOOLS_CLI_SAVE_H
 #define HOLDFAST_TOOLS_CLI_SAVE_H
 
@@ -6,26 +6,26 @@
 #include "tools/client/output_file.h"
 
 struct cli_save {
-    const char *name; /* Of the file, as the user gave it. */
-    const char *noun; /* For messages: "snapshot". */
-    /* If the file is a stream: check the next bytes, and write them to file.fd. */
+    const char *name; /* File name as given by the user. */
+    const char *noun; /* Kind of file for messages, such as "snapshot". */
+    /* Called only if the file is a stream: validate the next bytes and write them to file.fd. */
     enum status (*take)(void *data, struct slice bytes, struct error *error);
-    /* Check what was received: what take() got, or what the disk has. */
+    /* Verify the complete output: the bytes passed to take(), or the file on disk. */
     enum status (*verify)(void *data, struct error *error);
-    /* Instead of a download: write the bytes, through take() if the file is a stream. May be NULL.
-     */
+    /* If not NULL, generates the bytes instead of a download. Must pass them to take() if the
+     * file is a stream. */
     enum cli_exit (*produce)(struct cli *cli, struct cli_save *save);
     void *data;
-    /* Set before the first of these calls. */
+    /* Opened by cli_save_run() before it invokes any callback. */
     struct output_file file;
-    uint64_t bytes; /* Set for verify(). */
+    uint64_t bytes; /* Output size; set before verify() is called. */
 };
 
-/* Download what @request asks for, and close it. The download continues after a lost connection. A
- * regular file is replaced only when the new one is verified. */
+/* Download the response to @request, resuming after a lost connection, and close @request. A
+ * regular file is replaced only after the new one has been verified. */
 enum cli_exit cli_save_run(struct cli *cli, struct client_request *request, struct cli_save *save);
 
-/* Print @summary, and close it. Beside a file on standard output, it goes to standard error. */
+/* Print and close @summary. Uses standard error if the saved file went to standard output. */
 void cli_save_print(struct cli *cli, const struct cli_save *save, struct buffer *summary);
 
 #endif
