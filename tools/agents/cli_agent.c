@@ -5,7 +5,7 @@
 #include "tools/agents/cli_agent_commands.h"
 #include "tools/agents/cli_task_output.h"
 
-/* --- Tables --- */
+/* --- Table output --- */
 
 static void add_cells(struct table *table, const json_t *row, const char *const *names, size_t n)
 {
@@ -84,7 +84,7 @@ static void print_instance_page(struct cli *cli, const json_t *page)
     cli_print_cursor(cli, page);
 }
 
-/* --- Reading --- */
+/* --- Commands that read agents --- */
 
 static enum cli_exit run_list(struct cli *cli)
 {
@@ -143,8 +143,8 @@ static enum cli_exit run_get(struct cli *cli)
     }
     code = fetch(cli, "/summary", &summary);
     if (code == CLI_OK) {
-        (void)json_object_set_new(agent, "summary", summary); /* Both are objects. */
-    } else if (code != CLI_NOT_FOUND) { /* A node of an earlier version has no summary. */
+        (void)json_object_set_new(agent, "summary", summary); /* Cannot fail: both are objects. */
+    } else if (code != CLI_NOT_FOUND) { /* Older nodes have no summary route. */
         json_decref(agent);
         return code;
     }
@@ -166,7 +166,7 @@ static enum cli_exit run_instances(struct cli *cli)
     return cli_show_list(cli, &request, NULL, print_instance_page);
 }
 
-/* --- Changing --- */
+/* --- Commands that change agents --- */
 
 static void set_number(json_t *patch, const char *name, uint64_t number)
 {
@@ -179,7 +179,7 @@ static void set_limit(const struct cli_options *options, enum cli_flag flag, con
 {
     uint64_t limit;
 
-    /* The value was checked with the other flags. */
+    /* The value was already validated when the command line was parsed. */
     if (cli_given(options, flag) &&
         cli_parse_quota(flag, options->values[flag], &limit) == STATUS_OK) {
         set_number(patch, name, limit);

@@ -1,4 +1,4 @@
-/* holdfast agent retry, cancel and purge. The API changes a part of the tasks per request. */
+/* holdfast agent retry, cancel and purge. Each API request changes only one batch of tasks. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -7,11 +7,12 @@
 
 struct action {
     const char *path;
-    const char *counter; /* The member of the answer. */
-    const char *outcome; /* Follows the number. */
+    const char *counter; /* Response member with the number of changed tasks. */
+    const char *outcome; /* Text printed after the total. */
 };
 
-/* Without @body, the request has none, and the API needs no cursor. */
+/* Repeat @action until the response reports no more tasks. @body is the task filter and carries
+ * the cursor between requests. If @body is NULL, requests have no body and need no cursor. */
 static enum cli_exit repeat(struct cli *cli, const struct action *action, json_t *body)
 {
     json_int_t n = 0;
@@ -57,8 +58,9 @@ static enum cli_exit repeat(struct cli *cli, const struct action *action, json_t
     return CLI_OK;
 }
 
-/* The summary has the present revision. It also shows that the node knows selections: one of an
- * earlier version would ignore them, and retry all tasks. */
+/* Set *@revision to --max-revision, or else to the current revision from the agent's summary.
+ * Fetching the summary also proves that the node supports task filters: an older node would ignore
+ * them and retry all tasks. */
 static enum cli_exit find_revision(struct cli *cli, json_int_t *revision)
 {
     const char *given = cli->options->values[CLI_MAX_REVISION];
@@ -126,8 +128,8 @@ static enum cli_exit run_retry(struct cli *cli)
     if (code != CLI_OK) {
         return code;
     }
-    /* Only a selection leaves out the tasks that fail again meanwhile. It requires feature level 3,
-     * from which an agent has this field. */
+    /* Prefer a filtered request, whose max_revision skips tasks that fail again during the
+     * command. Filters need feature level 3, the first at which agents have "manual". */
     has_selections = json_object_get(agent, "manual") != NULL;
     json_decref(agent);
     return has_selections ? run_selection(cli, &retry) : repeat(cli, &retry, NULL);

@@ -94,7 +94,7 @@ static const char *explain(const char *reason)
     return "of a reason that this version does not recognize";
 }
 
-/* Nothing if @object has no such text. */
+/* Print @lead and the string member @name of @object; print nothing if there is no such string. */
 static void print_member(struct cli *cli, const char *lead, const json_t *object, const char *name)
 {
     const char *text = json_string_value(json_object_get(object, name));
@@ -154,7 +154,7 @@ void cli_print_task(struct cli *cli, json_t *task)
 {
     json_t *fields = json_copy(task);
 
-    (void)json_object_del(fields, "waiting"); /* Either may be absent. */
+    (void)json_object_del(fields, "waiting"); /* Either member may be absent. */
     (void)json_object_del(fields, "attempts");
     cli_print_document(cli, fields);
     json_decref(fields);

@@ -1,5 +1,5 @@
-/* Tasks for people: their rows, why they wait, and how their attempts ended. Members that a node of
- * an earlier version does not send are left out. */
+/* Human-readable output for tasks: their rows, why they are waiting, and how their attempts
+ * ended. Fields that an older node does not send are omitted. */
 #ifndef HOLDFAST_TOOLS_CLI_TASK_OUTPUT_H
 #define HOLDFAST_TOOLS_CLI_TASK_OUTPUT_H
 
@@ -11,10 +11,10 @@ void cli_print_tasks(struct cli *cli, const json_t *rows);
  * @rows are in the order that --order has selected. */
 void cli_note_task_errors(struct cli *cli, const json_t *rows);
 
-/* All fields of one task, then why it waits, then its earlier attempts. */
+/* Print all fields of @task, the reason why it is waiting, and its unsuccessful attempts. */
 void cli_print_task(struct cli *cli, json_t *task);
 
-/* The answer of GET agents/{a}/summary. */
+/* Print the response of GET agents/{a}/summary. */
 void cli_print_summary(struct cli *cli, const json_t *summary);
 
 #endif

@@ -7,13 +7,13 @@
 #include "tools/agents/cli_agent_commands.h"
 #include "tools/cli/cli_run.h"
 
-/* The clients store their own data in records with these names (docs/api/steps.md). */
+/* Client libraries store internal data in records with these name prefixes (docs/api/steps.md). */
 #define OWN_PREFIX     "$holdfast/"
 #define FAILURE_PREFIX OWN_PREFIX "failure/"
 
 struct ordered {
-    json_int_t place; /* The seq of the record, or of the step that a failure belongs to. */
-    json_int_t rank;  /* 0, or the seq of a failure. */
+    json_int_t place; /* The record's seq; for a failure, the seq of its step. */
+    json_int_t rank;  /* Tie-breaker: the seq of a failure that follows its step, else 0. */
     json_t *record;
 };
 
@@ -37,7 +37,7 @@ static bool has_kind(const json_t *record, const char *kind)
     return strcmp(cli_text_of(record, "kind"), kind) == 0;
 }
 
-/* By seq, with each failure under its step. The API orders records by kind and name. */
+/* Sort @records by seq, with each failure after its step. The API sorts them by kind and name. */
 static void sort_records(json_t *records)
 {
     size_t n = json_array_size(records);
@@ -68,8 +68,8 @@ static void sort_records(json_t *records)
     free(list);
 }
 
-/* A row like a record, with the name and the error from the value of @record. NULL: that value is
- * not a failure. */
+/* Build a table row from a failure record, whose value holds the step name and the error.
+ * Returns NULL if the value does not describe a failure. */
 static json_t *describe_failure(const json_t *record)
 {
     json_t *value = json_loads(cli_text_of(record, "value"), JSON_ALLOW_NUL, NULL);
@@ -115,13 +115,14 @@ static void print_page(struct cli *cli, const json_t *page)
 {
     json_t *rows = json_copy(json_object_get(page, "items"));
 
-    (void)json_array_extend(rows, json_object_get(page, "failures")); /* May be absent. */
+    /* Fails harmlessly if the page has no "failures". */
+    (void)json_array_extend(rows, json_object_get(page, "failures"));
     sort_records(rows);
     print_records(cli, rows);
     json_decref(rows);
 }
 
-/* @name: NULL for all records. */
+/* Fetch the task's step records named @name, or all of them if @name is NULL. */
 static enum cli_exit fetch_records(struct cli *cli, const char *name, bool with_values,
                                    json_t **page)
 {
@@ -150,7 +151,8 @@ static bool has_failures(const json_t *page)
     return false;
 }
 
-/* Leave the handler's records in "items", and move the failures to "failures". */
+/* Move the failure records of @page from "items" to "failures". Keep only rows named @name or,
+ * if @name is NULL, all but the client library's internal records. */
 static void arrange(const struct cli *cli, const char *name, json_t *page)
 {
     const json_t *records = json_object_get(page, "items");
@@ -165,7 +167,7 @@ static void arrange(const struct cli *cli, const char *name, json_t *page)
                                       : !has_prefix(row, OWN_PREFIX);
 
         if (!cli_given(cli->options, CLI_VALUES)) {
-            (void)json_object_del(record, "value"); /* May be absent. */
+            (void)json_object_del(record, "value"); /* The member may be absent. */
         }
         if (is_wanted) {
             CHECK(json_array_append(failure != NULL ? failures : items, row) == 0);
@@ -188,7 +190,8 @@ static enum cli_exit run_steps(struct cli *cli)
     json_t *page;
     enum cli_exit code = fetch_records(cli, NULL, false, &page);
 
-    /* Values can be large, but only a failure's value names its step. */
+    /* Values can be large, so fetch them only for --values or if there are failures: a failure
+     * record names its step only in its value. */
     if (code == CLI_OK && (with_values || has_failures(page))) {
         const char *only = has_failures(page) ? NULL : name;
 
