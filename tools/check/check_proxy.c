@@ -13,7 +13,7 @@ static enum cli_exit fail_for_header(struct check *check, const char *name, cons
                     harm);
 }
 
-/* @below is already encoded. */
+/* Build a request for the item key check->name + @below. @below is already percent-encoded. */
 static struct client_request item_request(struct check *check, const char *method,
                                           const char *below)
 {
@@ -38,7 +38,7 @@ static enum cli_exit send_plain(struct check *check, struct client_request reque
     return code;
 }
 
-/* --- Conditions --- */
+/* --- Precondition and idempotency headers --- */
 
 enum cli_exit check_conditions(struct check *check)
 {
@@ -49,7 +49,8 @@ enum cli_exit check_conditions(struct check *check)
                                             {"Session-Epoch", "9007199254740991"}};
     enum cli_exit code = send_plain(check, item_request(check, "PUT", "/a" TTL_QUERY));
 
-    (void)snprintf(task_epoch, sizeof task_epoch, "%s=1", check->name); /* Fits. */
+    /* Cannot be truncated. */
+    (void)snprintf(task_epoch, sizeof task_epoch, "%s=1", check->name);
     for (size_t i = 0; i < sizeof conditions / sizeof conditions[0] && code == CLI_OK; i++) {
         struct client_request request;
 
@@ -78,7 +79,7 @@ enum cli_exit check_retry(struct check *check)
         json_t *row;
         enum cli_exit code;
 
-        request.is_idempotent = true; /* It gets no other key. */
+        request.is_idempotent = true; /* Stops the client from generating its own key. */
         request.field = (struct name_value){"Idempotency-Key", check->name};
         code = cli_send_for_json(&check->cli, &request, &row, NULL);
         if (code != CLI_OK) {
@@ -92,7 +93,7 @@ enum cli_exit check_retry(struct check *check)
                : fail_for_header(check, "Idempotency-Key", "a retried write is executed twice");
 }
 
-/* --- Keys --- */
+/* --- Item keys in paths --- */
 
 enum cli_exit check_keys(struct check *check)
 {
@@ -129,9 +130,9 @@ enum cli_exit check_keys(struct check *check)
     return CLI_OK;
 }
 
-/* --- A resumed stream --- */
+/* --- Resuming a stream --- */
 
-/* STATUS_END: the second event has arrived. */
+/* Collect the stream's bytes. Returns STATUS_END once the second event has arrived. */
 static enum status take_bytes(void *data, const struct exchange_answer *answer, struct slice bytes,
                               struct error *error)
 {
@@ -152,7 +153,8 @@ enum cli_exit check_resume(struct check *check)
     char last_id[24];
     enum cli_exit code;
 
-    (void)snprintf(last_id, sizeof last_id, "%" JSON_INTEGER_FORMAT, check->first_seq); /* Fits. */
+    /* Cannot be truncated. */
+    (void)snprintf(last_id, sizeof last_id, "%" JSON_INTEGER_FORMAT, check->first_seq);
     buffer_append_string(&request.path, "/events?after_seq=0");
     request.field = (struct name_value){"Last-Event-ID", last_id};
     code = check_follow(check, &request, take_bytes, &text);

@@ -1,5 +1,5 @@
-/* The steps of holdfast check that find a proxy which changes requests. Each needs the session of
- * check_steps.h, and its failure names the header or the rule. */
+/* The steps of holdfast check that detect a proxy altering requests. They run after the session
+ * of check_steps.h was created. A failure message names the lost header or the path rewrite. */
 #ifndef HOLDFAST_TOOLS_CHECK_PROXY_H
 #define HOLDFAST_TOOLS_CHECK_PROXY_H
 

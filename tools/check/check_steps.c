@@ -7,12 +7,12 @@
 #include "base/os/clock.h"
 #include "tools/check/check_proxy.h"
 
-#define SESSION_TTL_MS 600000u /* It expires if the command is killed. */
+#define SESSION_TTL_MS 600000u /* The session expires if the command is killed. */
 #define POLL_WAIT_MS   2000u
 #define AGAIN_MS       20u
-#define STREAM_BYTES   (64u << 10) /* Far more than two events. */
+#define STREAM_BYTES   (64u << 10) /* Limit on bytes read; two events need far less. */
 
-/* A request for @nouns ("tasks/"), the name of the check, and @below. */
+/* Build a request for the path @nouns (such as "tasks/") + check->name + @below. */
 static struct client_request request_for(const struct check *check, const char *method,
                                          const char *nouns, const char *below)
 {
@@ -31,8 +31,8 @@ static struct client_request instance_request(const struct check *check, const c
     return request;
 }
 
-/* Send @request with the JSON that json_pack() makes of @format. *@answer is set with CLI_OK,
- * unless @answer is NULL. */
+/* Send @request with a body that json_pack() builds from @format. On CLI_OK, stores the response
+ * in *@answer unless @answer is NULL. */
 static enum cli_exit send_json(struct check *check, struct client_request request, json_t **answer,
                                const char *format, ...)
 {
@@ -57,7 +57,7 @@ static const json_t *first_of(const json_t *object, const char *list)
     return json_array_get(json_object_get(object, list), 0);
 }
 
-/* --- A session --- */
+/* --- Writing and reading a session --- */
 
 static enum cli_exit append(struct check *check, const char *type)
 {
@@ -70,7 +70,8 @@ static enum cli_exit step_write(struct check *check)
 {
     const enum cli_exit code = append(check, "first");
 
-    check->has_session = code == CLI_OK; /* After an unknown outcome, it expires. */
+    /* If the outcome is unknown, skip cleanup: the session expires through its TTL. */
+    check->has_session = code == CLI_OK;
     return code;
 }
 
@@ -93,13 +94,13 @@ static enum cli_exit step_read(struct check *check)
     return code;
 }
 
-/* --- Its stream --- */
+/* --- Following the session's event stream --- */
 
 struct stream {
     struct check *check;
     struct buffer text;
     bool has_appended;
-    enum cli_exit code; /* Of that append. */
+    enum cli_exit code; /* Result of appending the second event. */
 };
 
 bool check_has_event(const struct buffer *text, const char *type)
@@ -110,8 +111,8 @@ bool check_has_event(const struct buffer *text, const char *type)
     return memmem(text->data, text->size, member, (size_t)size) != NULL;
 }
 
-/* The second event is appended when the first has arrived, so it has to come on the open stream.
- * STATUS_END: it has. */
+/* Append the second event once the first has arrived, so that it must be delivered live on the
+ * open stream. Returns STATUS_END when it has arrived or the append has failed. */
 static enum status take_bytes(void *data, const struct exchange_answer *answer, struct slice bytes,
                               struct error *error)
 {
@@ -178,7 +179,7 @@ static enum cli_exit step_stream(struct check *check)
     return code == CLI_OK ? stream.code : code;
 }
 
-/* --- A task --- */
+/* --- Running a task --- */
 
 static enum cli_exit take_task(struct check *check, json_int_t *task_epoch)
 {
@@ -249,7 +250,7 @@ const struct check_step check_steps[] = {
 
 /* --- Cleaning up --- */
 
-/* What does not exist needs no removal. */
+/* Send a cleanup request. "Not found" counts as success. */
 static enum cli_exit remove_by(struct check *check, struct client_request request)
 {
     struct client_answer answer;
@@ -274,7 +275,8 @@ static enum cli_exit remove_agent(struct check *check)
     if (code == CLI_OK) {
         code = remove_by(check, request_for(check, "POST", "tasks/", "/cancel"));
     }
-    while (code == CLI_OK) { /* The agent is protected until its ended task has been removed. */
+    /* Retry on conflict: the agent cannot be deleted until its finished task has been removed. */
+    while (code == CLI_OK) {
         code = remove_by(check, request_for(check, "DELETE", "agents/", ""));
         if (code != CLI_CONFLICT || !client_has_time(check->cli.client)) {
             break;

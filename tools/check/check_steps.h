@@ -1,7 +1,7 @@
-/* The steps of holdfast check through one endpoint: what an application does, once each.
+/* The steps that holdfast check runs through one endpoint. Each tries a typical operation.
  *
- * They use one session, one agent, one instance, one task and some items, all with one new name.
- * Each step needs those before it. One thread; blocks. */
+ * The steps use one session, agent, instance and task, and some items, all under one fresh name.
+ * Each step depends on the earlier ones. Blocking; not thread-safe. */
 #ifndef HOLDFAST_TOOLS_CHECK_STEPS_H
 #define HOLDFAST_TOOLS_CHECK_STEPS_H
 
@@ -11,15 +11,15 @@
 #define CHECK_NAME_PREFIX "holdfast-check-"
 
 struct check {
-    struct cli cli;            /* Its client has only the one endpoint, ... */
-    struct endpoints endpoint; /* ... which is this. */
+    struct cli cli;            /* cli.client connects only to @endpoint. */
+    struct endpoints endpoint; /* The single endpoint under test. */
     char name[sizeof CHECK_NAME_PREFIX + UUID_TEXT_BYTES];
-    /* What may have to be removed. */
+    /* Resources that may exist and need cleanup. */
     bool has_session;
     bool has_agent;
     bool has_items;
-    json_int_t epoch;     /* Of the instance; 0: not known. */
-    json_int_t first_seq; /* Of the session's first event. */
+    json_int_t epoch;     /* The instance's epoch; 0 until it has registered. */
+    json_int_t first_seq; /* Sequence number of the session's first event. */
 };
 
 struct check_step {
@@ -27,17 +27,17 @@ struct check_step {
     enum cli_exit (*run)(struct check *check);
 };
 
-/* Ends with a row without a name. */
+/* Terminated by an entry whose name is NULL. */
 extern const struct check_step check_steps[];
 
-/* Pass the stream that @request asks for to @take, until that returns STATUS_END. Closes @request.
- */
+/* Open the event stream of @request and pass its bytes to @take until @take returns STATUS_END.
+ * Closes @request. */
 enum cli_exit check_follow(struct check *check, struct client_request *request,
                            exchange_write_cb take, void *data);
-/* Does @text, of a stream, have an event of this type? */
+/* True if the received stream @text contains an event of @type. */
 bool check_has_event(const struct buffer *text, const char *type);
 
-/* Remove what the steps have created, however far they came. */
+/* Delete the resources that the steps created, even if not all steps ran. */
 enum cli_exit check_clean_up(struct check *check);
 
 #endif

@@ -10,14 +10,14 @@ struct report {
     struct cli *cli;
     int url_width;
     json_t *steps;
-    size_t n_failed;             /* Endpoints. */
-    enum cli_exit code;          /* Of the first failure, whose cause is in cli->error. */
+    size_t n_failed;             /* Number of endpoints that failed. */
+    enum cli_exit code;          /* Exit status of the first failure; see cli->error. */
     const struct address *first; /* The first endpoint that passed, or NULL. */
-    size_t n_same;               /* Endpoints that are known to be in its cluster. */
-    struct buffer others;        /* The URLs of those that are known not to be. */
+    size_t n_same;               /* Endpoints known to be in the same cluster as @first. */
+    struct buffer others;        /* URLs of endpoints known to be in another cluster. */
 };
 
-/* At once: the next step may take long. */
+/* Print a step's result immediately, because the next step may take a long time. */
 static void print_line(const struct report *report, const char *url, const char *step, double ms,
                        const char *cause)
 {
@@ -29,7 +29,7 @@ static void print_line(const struct report *report, const char *url, const char 
         buffer_append_string(&line, "  ");
         text_append_escaped(&line, slice_of_string(cause), TEXT_LINE);
     }
-    /* The exit status tells the result, also if the line cannot be written. */
+    /* Write errors are ignored: the exit status still reports the result. */
     (void)printf("%.*s\n", (int)line.size, (const char *)line.data);
     (void)fflush(stdout);
     buffer_close(&line);
@@ -85,7 +85,8 @@ static enum cli_exit read_through(const struct check *check, const struct addres
     return code;
 }
 
-/* Unlike a comparison of cluster ids, this needs no further right, and also finds clones. */
+/* Test whether @address is in the same cluster as report->first by reading the test session
+ * there. Unlike comparing cluster ids, this needs no extra right and also tells clones apart. */
 static void compare_cluster(struct report *report, const struct check *check,
                             const struct address *address)
 {
@@ -174,7 +175,7 @@ static enum cli_exit run_check(struct cli *cli)
     }
     if (report.code != CLI_OK) {
         (void)error_prefix(&cli->error, "%zu of %zu endpoints failed", report.n_failed,
-                           endpoints->count); /* The exit status is that of the step. */
+                           endpoints->count); /* The exit status remains that of the failed step. */
     } else if (interruption_check(&cli->error) != STATUS_OK) {
         report.code = CLI_FAILURE;
     }
