@@ -17,7 +17,7 @@
 
 enum ending { ENDING_UNKNOWN, ENDING_RETURNED, ENDING_DAMAGE, ENDING_READ_ERROR };
 
-/* Shared by both processes. The result follows it. */
+/* Lives in memory shared by both processes, followed by a copy of apart->result. */
 struct report {
     volatile sig_atomic_t ending;
     enum status status;
@@ -26,11 +26,11 @@ struct report {
 
 static const int passed_on[] = {SIGINT, SIGTERM, SIGHUP};
 
-/* For the signal handlers. */
+/* Global because the signal handlers need them. */
 static struct report *report;
 static volatile sig_atomic_t child;
 
-/* --- The child --- */
+/* --- Child process --- */
 
 static void on_crash(int number, siginfo_t *info, void *context)
 {
@@ -45,7 +45,7 @@ static void on_crash(int number, siginfo_t *info, void *context)
         report->ending = ENDING_DAMAGE;
         _exit(0);
     }
-    (void)raise(number); /* It is a bug, and the default action is back. */
+    (void)raise(number); /* Any other crash is a bug. SA_RESETHAND restored the default action. */
 }
 
 static _Noreturn void run_child(const struct apart *apart, pid_t parent, const sigset_t *mask)
@@ -65,18 +65,18 @@ static _Noreturn void run_child(const struct apart *apart, pid_t parent, const s
     report->status = apart->run(apart->data, &report->error);
     memcpy(report + 1, apart->result, apart->result_bytes);
     report->ending = ENDING_RETURNED;
-    (void)fflush(NULL); /* Only messages, which have no other way. */
+    (void)fflush(NULL); /* Only messages are buffered; a failure cannot be reported. */
     _exit(0);
 }
 
-/* --- The parent --- */
+/* --- Parent process --- */
 
 static void pass_on(int number)
 {
-    (void)kill(child, number); /* It may have ended. */
+    (void)kill(child, number); /* Fails only if the child has already exited. */
 }
 
-/* Gives the status as waitpid() does. */
+/* Forward signals to the child until it exits. Returns the wait status from waitpid(). */
 static int wait_for_child(const sigset_t *mask)
 {
     const struct sigaction action = {.sa_handler = pass_on};
@@ -115,7 +115,7 @@ static enum status read_report(struct apart *apart, int result, struct error *er
         break;
     }
     if (WIFSIGNALED(result)) {
-        (void)signal(WTERMSIG(result), SIG_DFL); /* It fails only for SIGKILL. */
+        (void)signal(WTERMSIG(result), SIG_DFL); /* Fails only for SIGKILL. */
         (void)raise(WTERMSIG(result));
     }
     return error_set(error, STATUS_IO, "the process that worked on \"%s\" ended unexpectedly",
@@ -139,7 +139,7 @@ enum status apart_run(struct apart *apart, struct error *error)
     for (size_t i = 0; i < COUNT(passed_on); i++) {
         CHECK(sigaddset(&blocked, passed_on[i]) == 0);
     }
-    (void)fflush(NULL); /* Or both processes would write what is buffered. */
+    (void)fflush(NULL); /* Otherwise both processes would write the buffered output. */
     CHECK(sigprocmask(SIG_BLOCK, &blocked, &mask) == 0);
     child = fork();
     if (child == 0) {
@@ -151,6 +151,6 @@ enum status apart_run(struct apart *apart, struct error *error)
         status = error_set(error, STATUS_BUSY, "could not start a process: %s", strerror(errno));
         CHECK(sigprocmask(SIG_SETMASK, &mask, NULL) == 0);
     }
-    (void)munmap(report, size); /* The range is valid. */
+    (void)munmap(report, size); /* Cannot fail: the range is valid. */
     return status;
 }

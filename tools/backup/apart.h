@@ -10,17 +10,19 @@
 struct apart {
     enum status (*run)(void *data, struct error *error);
     void *data;
-    void *result; /* The only memory whose changes reach the caller. */
+    void *result; /* Copied back from the child. Changes to other memory are lost. */
     size_t result_bytes;
-    const char *directory; /* For the message. */
-    bool has_crashed;      /* Filled in: on a damaged page. */
+    const char *directory; /* Named in error messages. */
+    bool has_crashed;      /* Output: true if the child crashed on a damaged page. */
 };
 
-/* Gives what run() returns. After a crash in LMDB or beyond the end of a file: STATUS_CORRUPT.
- * After a read error in a mapped file: STATUS_IO. STATUS_BUSY: no process could be started.
+/* Call run() in a child process and return its status. Returns STATUS_CORRUPT if the child crashes
+ * in LMDB or reads past the end of a mapped file, STATUS_IO after a read error in a mapped file,
+ * and STATUS_BUSY if the child cannot be started.
  *
- * SIGINT, SIGTERM and SIGHUP are passed on to the child. If another signal ends it, the same signal
- * ends this process, and the child does not outlive this process. The main thread. */
+ * SIGINT, SIGTERM and SIGHUP are forwarded to the child. If a signal kills the child for any other
+ * reason, this process dies of the same signal. The child never outlives this process. Call only
+ * from the main thread. */
 MUST_USE enum status apart_run(struct apart *apart, struct error *error);
 
 #endif

@@ -1,4 +1,4 @@
-/* The periods of a chain that cannot be restored, for "holdfast archive list URL". */
+/* Finds the periods that cannot be restored from a backup chain ("holdfast archive list URL"). */
 #include <inttypes.h>
 
 #include "storage/archive/feed/chain_reader.h"
@@ -14,7 +14,8 @@ static const struct catalog_full *find_full_from(const struct catalog *catalog, 
     return NULL;
 }
 
-/* A full backup may be some seconds ahead of the incremental backups, which is no gap. */
+/* True if the incremental backups extend beyond @index. A full backup may be a few seconds ahead
+ * of them, which is not a gap. */
 static bool has_steps_after(const struct catalog *catalog, uint64_t index)
 {
     return (catalog->n_deltas > 0 || catalog->n_merged > 0) &&

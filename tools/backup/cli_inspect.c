@@ -1,4 +1,4 @@
-/* holdfast recover --inspect: compares data directories, also damaged ones. */
+/* holdfast recover --inspect: compares data directories, including damaged ones. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,15 +12,15 @@
 
 struct row {
     char *directory;
-    bool is_given;      /* Otherwise it is the set-aside/ of the row before. */
-    struct error error; /* Why it cannot be recovered; STATUS_OK: it can. */
+    bool is_given;      /* False for the set-aside/ subdirectory of the previous row. */
+    struct error error; /* Why the directory cannot be recovered; STATUS_OK if it can. */
     struct offline_facts facts;
 };
 
 struct survey {
     struct row *rows;
     size_t n;
-    const struct row *newest; /* Of those that can be recovered; NULL: none can. */
+    const struct row *newest; /* Newest recoverable directory; NULL if there is none. */
     bool same_cluster;
 };
 
@@ -30,7 +30,7 @@ static bool is_damaged(const struct row *row)
            row->error.status == STATUS_IO;
 }
 
-/* --- Looking --- */
+/* --- Inspecting the directories --- */
 
 static void add_rows(struct survey *survey, const char *directory)
 {
@@ -204,8 +204,6 @@ static void print_warnings(struct buffer *out, const struct survey *survey)
                                   "clusters, so they cannot be compared\n");
     }
 }
-
-/* --- The command --- */
 
 static enum cli_exit inspect(struct cli *cli, struct survey *survey)
 {

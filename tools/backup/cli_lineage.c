@@ -1,8 +1,8 @@
-/* Which cluster holdfast restore --replace reads if --cluster is not given.
+/* Chooses the cluster whose archive holdfast restore --replace reads if --cluster is not given.
  *
- * Each restore creates a cluster, whose archive begins with a PARENT object that names the restored
- * one. For any time before its creation, that archive has only the restored point. The history of
- * those times is in the parent's archive. */
+ * Each restore creates a new cluster, whose archive begins with a PARENT object that names the
+ * cluster it was restored from. For times before the new cluster's creation, its archive holds only
+ * the restored point; the history is in the parent's archive. */
 #include <string.h>
 
 #include "base/text/uuid.h"
@@ -10,13 +10,13 @@
 #include "tools/backup/cli_archive.h"
 #include "tools/backup/cli_offline.h"
 
-#define MAX_ANCESTORS 1000U /* Only damaged PARENT objects can form a cycle. */
+#define MAX_ANCESTORS 1000U /* Stops a cycle, which only damaged PARENT objects can form. */
 
 struct ancestor {
     char id[IDENTITY_CLUSTER_BYTES + 1];
-    char parent[IDENTITY_CLUSTER_BYTES + 1]; /* "": none is recorded. */
-    uint64_t restored_ms; /* The time of the parent's point that it began with. */
-    uint64_t last_ms;     /* The end of its archive. */
+    char parent[IDENTITY_CLUSTER_BYTES + 1]; /* Empty if no parent is recorded. */
+    uint64_t restored_ms; /* Time of the point in the parent that this cluster was restored from. */
+    uint64_t last_ms;     /* Time at which this cluster's archive ends. */
 };
 
 static enum status add_chain(struct cli *cli, struct repository *repository, const char *base,
@@ -67,7 +67,8 @@ static enum cli_exit follow_parents(struct cli *cli, struct repository *reposito
     enum cli_exit code = read_ancestor(cli, repository, archive, cluster_id, &chosen);
 
     if (code != CLI_OK) {
-        return code == CLI_NOT_FOUND ? CLI_OK : code; /* The restore lists the other clusters. */
+        /* Without an archive, keep the node's cluster: the restore will list the other clusters. */
+        return code == CLI_NOT_FOUND ? CLI_OK : code;
     }
     for (unsigned i = 0; i < MAX_ANCESTORS && leads_to_parent(&chosen, time_ms); i++) {
         code = read_ancestor(cli, repository, archive, chosen.parent, &earlier);
@@ -80,7 +81,8 @@ static enum cli_exit follow_parents(struct cli *cli, struct repository *reposito
         if (code != CLI_OK) {
             return code;
         }
-        /* The time in an id can come from a wrong clock, so the archive must confirm it. */
+        /* The timestamp in a cluster id may come from a wrong clock, so verify that the parent's
+         * archive reaches the target time. */
         if (earlier.last_ms < time_ms && !leads_to_parent(&earlier, time_ms)) {
             if (earlier.last_ms <= chosen.restored_ms) {
                 break; /* Both clusters have the same state for that time. */

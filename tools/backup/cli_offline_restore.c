@@ -1,5 +1,5 @@
-/* holdfast restore: a new cluster from a snapshot or an archive, or a copy that is prepared for it.
- */
+/* holdfast restore: creates a new cluster from a snapshot or an archive. With --prepare, only
+ * updates a copy of the state from which a later restore continues. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,9 +18,11 @@
 #define DEFAULT_NAME         "n1"
 #define DEFAULT_PEER_ADDRESS "127.0.0.1:7081"
 #define DEFAULT_API_ADDRESS  "127.0.0.1:7080"
-#define SCRUB_MS             30000U /* A tenth of the timers' interval. */
+/* Scrub time per --prepare run: a tenth of the 5-minute interval of the timers in deploy/. */
+#define SCRUB_MS 30000U
 
-/* The flag's value as the daemon writes addresses. */
+/* Parse the address in @flag, or @otherwise if the flag is absent, and store it in @text in the
+ * daemon's canonical form. Returns false, with cli->error set, if it is invalid. */
 static bool take_address(struct cli *cli, enum cli_flag flag, const char *otherwise,
                          char text[LIMIT_ADDRESS_BYTES + 1])
 {
@@ -29,7 +31,8 @@ static bool take_address(struct cli *cli, enum cli_flag flag, const char *otherw
 
     if (address_parse(slice_of_string(given == NULL ? otherwise : given), ADDRESS_LISTEN, 0,
                       &address, &cli->error) != STATUS_OK) {
-        (void)error_prefix(&cli->error, "--%s", cli_flags[flag].name); /* Returned by the caller. */
+        /* The caller returns the failure. */
+        (void)error_prefix(&cli->error, "--%s", cli_flags[flag].name);
         return false;
     }
     (void)address_format(&address, text);
@@ -47,7 +50,7 @@ static void on_notice(void *data, const char *what, const char *why)
     cli_warn("%s%s%s", what, why == NULL ? "" : ": ", why == NULL ? "" : why);
 }
 
-/* Parts of the snapshot are read again when the state is built. */
+/* The snapshot must be a regular file, because building the state rereads parts of it. */
 static enum cli_exit refuse_what_is_no_file(struct cli *cli, const char *path)
 {
     struct stat there;
@@ -61,14 +64,14 @@ static enum cli_exit refuse_what_is_no_file(struct cli *cli, const char *path)
     return CLI_OK;
 }
 
-/* Does the file begin like a namespace export: with JSON, or with a zstd frame? */
+/* True if the file starts like a namespace export: with JSON or a zstd frame. */
 static bool looks_like_export(const char *path)
 {
     FILE *file = fopen(path, "rbe");
     char start[4] = "";
 
     if (file != NULL) {
-        (void)!fread(start, 1, sizeof start, file); /* A shorter file leaves zeros. */
+        (void)!fread(start, 1, sizeof start, file); /* After a short read, the rest stays zero. */
         (void)fclose(file);
     }
     return start[0] == '{' || memcmp(start, "\x28\xb5\x2f\xfd", sizeof start) == 0;
@@ -113,7 +116,8 @@ static enum status restore_here(void *data, struct error *error)
     return status;
 }
 
-/* A timer runs --prepare, so nobody would add --start-over. */
+/* Run the restore in a child process. If --prepare crashes on a damaged copy, start over
+ * automatically: it runs from a timer, with no operator to add --start-over. */
 static enum status restore_apart(struct restore_job *job, struct error *error)
 {
     struct apart apart = {.run = restore_here,
@@ -150,7 +154,9 @@ static enum cli_exit restore(struct cli *cli, const char *from, const char *clus
         code = code == CLI_OK ? take_delay(cli, &archive.options.delay_ms) : code;
         if (archive.options.cluster_id == NULL && cluster_id[0] != '\0') {
             archive.options.cluster_id = cluster_id;
-            archive.options.on_earlier_cluster = NULL; /* cli_lineage_choose() has looked at it. */
+            /* No warning is needed: cli_lineage_choose() has already considered earlier
+             * clusters. */
+            archive.options.on_earlier_cluster = NULL;
         }
     } else {
         options.image = strcmp(from, "-") == 0 ? "/dev/stdin" : from;
@@ -275,7 +281,7 @@ enum cli_exit cli_offline_restore(struct cli *cli)
     if (cli_given(cli->options, CLI_REPLACE)) {
         return cli_restore_in_place(cli);
     }
-    made = memory_new_zeroed(1, sizeof *made); /* Large for a stack. */
+    made = memory_new_zeroed(1, sizeof *made); /* Too large for the stack. */
     code = cli_offline_restore_into(cli, cli->options->operands[0], directory,
                                     &(struct identity_member){.id = 0}, "", made);
     if (code == CLI_OK && cli_given(cli->options, CLI_PREPARE)) {

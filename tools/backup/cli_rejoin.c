@@ -19,7 +19,7 @@ static enum status parse_url(const struct cli_options *options, struct address *
     return address_parse_urls(options->operands[0], node, 1, &n, error);
 }
 
-/* The new cluster's node may still be starting. */
+/* Poll until the node at @url is ready or --timeout expires; the node may still be starting. */
 static enum cli_exit await_ready(struct cli *cli, struct ready_probe *probe, const char *url)
 {
     const uint64_t timeout_ms = cli->options->timeout_ms;
@@ -38,7 +38,8 @@ static enum cli_exit await_ready(struct cli *cli, struct ready_probe *probe, con
     return CLI_OK;
 }
 
-/* A mistyped address can lead to an unrelated cluster, which would never accept this node. */
+/* Check that the node at @url uses the same authority.pem as this one. A mistyped address could
+ * belong to an unrelated cluster, which would never accept this node. */
 static enum cli_exit check_key(struct cli *cli, const char *directory, struct ready_probe probe,
                                const char *url)
 {
@@ -118,7 +119,8 @@ static enum cli_exit rejoin(struct cli *cli, struct replacement *replacement)
         parse_url(cli->options, &probe.node, &cli->error) == STATUS_OK ? CLI_OK : CLI_USAGE;
 
     (void)address_format_url(&probe.node, url);
-    if (code == CLI_OK && replacement->has_begun) { /* That run has checked its URL. */
+    /* An interrupted run has already validated its own URL, so finish it first. */
+    if (code == CLI_OK && replacement->has_begun) {
         cli_warn("finishing an interrupted run first");
         code = cli_replace_finish(cli, replacement);
     }
@@ -131,7 +133,8 @@ static enum cli_exit rejoin(struct cli *cli, struct replacement *replacement)
         code = await_ready(cli, &probe, url);
     }
     if (code == CLI_OK && probe.is_same_cluster) {
-        clock_sleep_ms(RECHECK_MS); /* That node may not know yet of a removal a moment ago. */
+        /* Probe again: the other node may not yet know that this one was just removed. */
+        clock_sleep_ms(RECHECK_MS);
         code = await_ready(cli, &probe, url);
     }
     if (code == CLI_OK && !probe.is_same_cluster) {

@@ -1,5 +1,5 @@
-/* holdfast restore --replace, and what it shares with holdfast member rejoin.
- * raft/model/replacement.h has the steps. */
+/* holdfast restore --replace, and the code it shares with holdfast member rejoin.
+ * raft/model/replacement.h describes the steps. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,10 +18,11 @@
 #include "tools/backup/data_owner.h"
 #include "tools/backup/service_directory.h"
 
-/* --- Both commands --- */
+/* --- Shared by restore --replace and member rejoin --- */
 
-/* In the wrong directory, a command would succeed, and the service would start with its old data.
- * The configured directory is not used without the flag, because the unit can override it. */
+/* Reject the default @directory if the service is configured with another one: the command would
+ * succeed, but the service would start with its old data. The configured directory is not used
+ * automatically, because the systemd unit can override it. */
 static enum cli_exit check_default(struct cli *cli, const char *directory)
 {
     struct buffer word = BUFFER_EMPTY;
@@ -56,7 +57,7 @@ enum cli_exit cli_replace_run(struct cli *cli, enum replacement_kind kind,
     enum status status;
     enum cli_exit code;
 
-    /* Other commands take a data directory from that flag. This one would use the default. */
+    /* Other commands accept a data directory in -e. This one would silently use the default. */
     if (given == NULL && cli->options->endpoint_texts.count > 0) {
         return cli_fail(cli, CLI_USAGE, "specify the data directory with --data-dir, not with -e");
     }
@@ -77,7 +78,8 @@ enum cli_exit cli_replace_finish(struct cli *cli, struct replacement *replacemen
 {
     enum status status = replacement_swap(replacement, &cli->error);
 
-    if (status == STATUS_OK) { /* Before a node can start. */
+    /* Fix the ownership before replacement_end() allows a node to start. */
+    if (status == STATUS_OK) {
         status = data_owner_restore(replacement->path, &cli->error);
     }
     if (status == STATUS_OK) {
@@ -116,11 +118,12 @@ char *cli_replace_old_path(const struct replacement *replacement)
     return path;
 }
 
-/* --- The note in the mark: what was restored, for a run that only finishes --- */
+/* --- Recording the restored point in the "unfinished" mark, for resuming after a crash --- */
 
 #define NOTE_FORMAT "{s:I, s:s, s:I, s:I, s:I, s:I, s:I}"
 
-/* A hash of the arguments that select the point. The URL itself could contain a password. */
+/* Hash the arguments that select the restore point. Only the hash is stored, because the URL
+ * could contain a password. */
 static json_int_t hash_request(const struct cli_options *options)
 {
     static const enum cli_flag flags[] = {CLI_TO_TIME, CLI_TO_REVISION, CLI_CLUSTER};
@@ -144,13 +147,13 @@ static enum cli_exit begin(struct cli *cli, struct replacement *replacement,
                   (json_int_t)made->index, "term", (json_int_t)made->term);
     char note[sizeof replacement->note] = "";
 
-    (void)json_dumpb(json, note, sizeof note - 1, JSON_COMPACT); /* Fits. */
+    (void)json_dumpb(json, note, sizeof note - 1, JSON_COMPACT); /* Cannot be truncated. */
     json_decref(json);
     return replacement_begin(replacement, note, &cli->error) == STATUS_OK ? CLI_OK : CLI_FAILURE;
 }
 
-/* After an interrupted run was finished: fill in @made. It fails if this run wants another point.
- */
+/* After finishing an interrupted run, fill in @made from that run's note. Returns CLI_CONFLICT
+ * if the current arguments select a different restore point. */
 static enum cli_exit recall(struct cli *cli, const struct replacement *replacement,
                             struct offline_made *made)
 {
@@ -207,12 +210,13 @@ static void on_base(void *data, const char *base)
     }
 }
 
-/* The node may belong to the result of an earlier restore, or to a cluster that was formed on empty
- * disks. The wanted data is then in another cluster's archive. */
+/* Warn that the repository also holds other clusters. The wanted data may be in one of them if
+ * this node's cluster came from an earlier restore or was formed on empty disks. */
 static void name_other_clusters(const struct cli *cli, const char *url, const char *own)
 {
     struct other_clusters others = {.own = own, .list = BUFFER_EMPTY};
-    struct cli apart = {.options = cli->options}; /* The restore reports a failing repository. */
+    /* A separate context discards errors: the restore itself reports a failing repository. */
+    struct cli apart = {.options = cli->options};
     struct repository *repository;
 
     if (cli_archive_open_repository(&apart, url, &repository) != CLI_OK) {
@@ -228,7 +232,8 @@ static void name_other_clusters(const struct cli *cli, const char *url, const ch
     buffer_close(&others.list);
 }
 
-/* For free(), or NULL after an error. */
+/* The source operand, with "local" expanded to the URL of the archive in @directory. The caller
+ * frees the result. Returns NULL on error. */
 static char *find_source(struct cli *cli, const char *directory)
 {
     struct buffer url = BUFFER_EMPTY;
@@ -272,7 +277,8 @@ static enum cli_exit restore_source(struct cli *cli, const struct replacement *r
     return code;
 }
 
-/* An unfinished result of an earlier run is continued. A finished one may be of another point. */
+/* Restore the new node into replacement/. An unfinished restore there is resumed. A finished one
+ * is deleted first, because it may be of a different restore point. */
 static enum cli_exit build(struct cli *cli, const struct replacement *replacement,
                            struct offline_made *made)
 {
@@ -290,7 +296,8 @@ static enum cli_exit build(struct cli *cli, const struct replacement *replacemen
     return code;
 }
 
-/* After a failure, the new state must not keep the old node from starting. */
+/* After a failure, delete replacement/ if the disk is nearly full, so that the old node can
+ * start. Does nothing once the swap has begun. */
 static void free_full_disk(const char *directory)
 {
     char command[ERROR_MAX_TEXT];
@@ -333,7 +340,8 @@ static enum cli_exit restore(struct cli *cli, struct replacement *replacement,
 
 static enum cli_exit restore_and_print(struct cli *cli, struct replacement *replacement)
 {
-    struct offline_made *made = memory_new_zeroed(1, sizeof *made); /* Large for a stack. */
+    /* Too large for the stack. */
+    struct offline_made *made = memory_new_zeroed(1, sizeof *made);
     const enum cli_exit code = restore(cli, replacement, made);
 
     if (code == CLI_OK) {

@@ -1,6 +1,5 @@
-/* What the commands for snapshots share: what is in one, and checking one that comes as a stream.
- *
- * One thread. */
+/* Shared by the snapshot commands: verifies a snapshot, from a file or a stream, and summarizes
+ * its contents. Not thread-safe. */
 #ifndef HOLDFAST_TOOLS_CLI_SNAPSHOT_H
 #define HOLDFAST_TOOLS_CLI_SNAPSHOT_H
 
@@ -12,37 +11,38 @@ struct snapshot_contents {
     struct image_facts facts;
     struct image_totals totals;
     uint64_t by_kind[UINT8_MAX + 1];
-    json_t *members; /* Their names. */
+    json_t *members; /* Array of the cluster members' names. */
     unsigned feature_level;
     struct progress progress;
     uint64_t file_bytes;
 };
 
-/* Check all of @file, and count what is in it. After any result, snapshot_contents_close(). */
+/* Verify all of @file and count its records. Call snapshot_contents_close() even on failure. */
 MUST_USE enum status snapshot_read(const struct image_file *file,
                                    struct snapshot_contents *contents, struct error *error);
 void snapshot_contents_close(struct snapshot_contents *contents);
 
-/* One line that says @what became of it, or all that is known as JSON. */
+/* Append a one-line summary with the outcome @what (such as "intact"), or all details as JSON. */
 void snapshot_append_summary(const struct cli *cli, const char *name,
                              const struct snapshot_contents *contents, const char *what,
                              struct buffer *out);
 
-/* A snapshot that comes in order, and is checked part by part. What was checked is written on. */
+/* Verifies a sequentially received snapshot piece by piece, and writes each verified piece to
+ * @fd. */
 struct snapshot_stream {
     struct snapshot_contents *contents;
-    const char *name; /* Of what it is written to. */
-    int fd;           /* -1: nothing is written. */
+    const char *name; /* File name for error messages. */
+    int fd;           /* Output; -1 to verify only. */
     /* Private. */
     struct image_reader *reader;
-    struct buffer bytes; /* Of a part that is not whole yet. */
+    struct buffer bytes; /* Received bytes of the next, incomplete piece. */
 };
 
 void snapshot_stream_begin(struct snapshot_stream *stream, struct snapshot_contents *contents,
                            const char *name, int fd);
 MUST_USE enum status snapshot_stream_take(struct snapshot_stream *stream, struct slice bytes,
                                           struct error *error);
-/* STATUS_CORRUPT: it is not whole. */
+/* Returns STATUS_CORRUPT if the snapshot is incomplete or followed by extra data. */
 MUST_USE enum status snapshot_stream_finish(struct snapshot_stream *stream, struct error *error);
 void snapshot_stream_close(struct snapshot_stream *stream);
 

@@ -1,7 +1,7 @@
-/* holdfast snapshot save: the whole state of the cluster, into a file or a stream.
+/* holdfast snapshot save: writes the cluster's entire state to a file or a stream.
  *
- * A file is verified when it is whole, and only then takes its place. A stream gets each part as
- * soon as that was checked. */
+ * A file is verified when complete, and only then renamed into place. A stream receives each piece
+ * as soon as that piece has been verified. */
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -32,7 +32,7 @@ static enum status take(void *data, struct slice bytes, struct error *error)
     return snapshot_stream_take(stream_of(data), bytes, error);
 }
 
-/* Read again what the disk has. */
+/* Verify the snapshot by reading it back from the written file. */
 static enum status verify_file(struct saving *saving, struct error *error)
 {
     int fd = fcntl(saving->save.file.fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
@@ -84,8 +84,6 @@ static enum cli_exit run_snapshot_save(struct cli *cli)
     snapshot_contents_close(&saving.contents);
     return code;
 }
-
-/* --- The commands --- */
 
 const struct cli_command cli_snapshot_save_commands[] = {
     {

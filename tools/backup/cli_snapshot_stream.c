@@ -6,7 +6,7 @@
 #include "storage/schema/keys.h"
 #include "storage/schema/rows.h"
 
-/* --- What is in it --- */
+/* --- Counting the contents --- */
 
 static enum status on_record(void *data, struct slice key, struct slice payload,
                              struct error *error)
@@ -46,7 +46,7 @@ void snapshot_contents_close(struct snapshot_contents *contents)
     json_decref(contents->members);
 }
 
-/* --- In a file --- */
+/* --- Verifying a file --- */
 
 static void on_checked(void *data, uint64_t bytes)
 {
@@ -72,7 +72,7 @@ enum status snapshot_read(const struct image_file *file, struct snapshot_content
     return status;
 }
 
-/* --- In a stream --- */
+/* --- Verifying a stream --- */
 
 void snapshot_stream_begin(struct snapshot_stream *stream, struct snapshot_contents *contents,
                            const char *name, int fd)

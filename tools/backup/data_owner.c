@@ -9,10 +9,10 @@
 
 #include "base/os/files.h"
 
-#define MAX_DEPTH 16 /* An archive in a data directory has six. */
+#define MAX_DEPTH 16 /* An archive inside a data directory is six levels deep. */
 
-/* The owner may be changing the directory, so each step begins at one that is open, and a file that
- * has another name somewhere stays root's. */
+/* The owner may modify the tree concurrently. So names are resolved relative to open
+ * directories, and files with several hard links remain root's. */
 static int give_all(int fd, const struct stat *owner, unsigned depth);
 
 static int give(int parent, const char *name, const struct stat *owner, unsigned depth)
@@ -37,7 +37,7 @@ static int give(int parent, const char *name, const struct stat *owner, unsigned
     return fchownat(parent, name, owner->st_uid, owner->st_gid, AT_SYMLINK_NOFOLLOW);
 }
 
-/* @fd is an open directory, and closed at the end. */
+/* Chown the directory @fd and its contents. Always closes @fd. */
 static int give_all(int fd, const struct stat *owner, unsigned depth)
 {
     DIR *directory = fdopendir(fd);
@@ -59,7 +59,7 @@ static int give_all(int fd, const struct stat *owner, unsigned depth)
         result = fchown(fd, owner->st_uid, owner->st_gid);
     }
     number = errno;
-    (void)closedir(directory); /* Nothing was written to it. */
+    (void)closedir(directory); /* The directory was only read. */
     errno = number;
     return result;
 }

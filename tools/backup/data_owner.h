@@ -1,13 +1,13 @@
-/* Who owns the files of a data directory. A node mostly runs as a user of its own, and root repairs
- * its directory with "sudo holdfast restore" or "recover": what that made would keep the node from
- * starting. */
+/* Restores the ownership of the files in a data directory. A node usually runs as a dedicated
+ * user, while "sudo holdfast restore" and "recover" run as root. The root-owned files that they
+ * create would prevent the node from starting. */
 #ifndef HOLDFAST_TOOLS_DATA_OWNER_H
 #define HOLDFAST_TOOLS_DATA_OWNER_H
 
 #include "base/core/error.h"
 
-/* Give what belongs to root in @directory, at any depth, to the owner of @directory. Does nothing
- * if another user asks, or if there is no such directory. Links are not followed. */
+/* Recursively chown root's files in @directory to the owner of @directory, without following
+ * symbolic links. Does nothing unless the process runs as root and the directory exists. */
 MUST_USE enum status data_owner_restore(const char *directory, struct error *error);
 
 #endif

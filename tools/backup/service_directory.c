@@ -39,7 +39,7 @@ static void set_variable(struct slice line)
         char *value = saved_text_unquote(equals + 1 + strspn(equals + 1, " \t"));
 
         name[strcspn(name, " \t=")] = '\0';
-        (void)setenv(name, value, 1); /* The name is valid. */
+        (void)setenv(name, value, 1); /* Cannot fail: the name is valid. */
         free(value);
     }
     buffer_close(&copy);
@@ -65,8 +65,8 @@ struct search {
     char *directory;
 };
 
-/* The settings can use the service's variables, and paths that are relative to its working
- * directory. The child process takes on both. */
+/* Runs in a child process, which adopts the service's environment and working directory, because
+ * the settings can use its variables and relative paths. */
 static enum status find_as_service(void *data, struct error *error)
 {
     const struct search *search = data;

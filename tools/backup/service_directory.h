@@ -1,5 +1,5 @@
-/* The data directory that the settings of holdfast.service name. The unit can override them, so the
- * result is only for checks and advice. The main thread. */
+/* Finds the data directory configured in the settings of holdfast.service. The systemd unit can
+ * override them, so use the result only for checks and advice. Main thread only. */
 #ifndef HOLDFAST_TOOLS_SERVICE_DIRECTORY_H
 #define HOLDFAST_TOOLS_SERVICE_DIRECTORY_H
 
@@ -13,15 +13,16 @@ struct service_files {
     const char *environment; /* In the format of systemd's EnvironmentFile. */
 };
 
-/* Those of the Debian package. */
+/* The paths that the Debian package uses. */
 extern const struct service_files service_package_files;
 
-/* @directory is "" if the files name none. A file that is missing or unreadable is skipped. After
- * an invalid line in the settings, @directory is as far as they were read. */
+/* Store the configured data directory in @directory, or "" if @files specify none. Missing and
+ * unreadable files are skipped. An invalid line in the settings is an error, but @directory still
+ * reflects the lines read before it. */
 MUST_USE enum status service_directory_find(const struct service_files *files,
                                             char directory[PATH_MAX], struct error *error);
 
-/* Also true for two paths that lead to one directory through a link or a bind mount. */
+/* True if @a and @b are the same directory, even through a symbolic link or a bind mount. */
 bool service_directory_is_same(const char *a, const char *b);
 
 #endif
