@@ -1,6 +1,6 @@
-/* Finds members in an answer without parsing it, which would take processor time from the servers.
- * It relies on how Holdfast writes JSON: without white space. @name is the text before the value,
- * such as "\"epoch\":", and its first occurrence counts. Any thread. */
+/* Finds members in a JSON response by substring search; parsing would take CPU time from the
+ * servers. Relies on Holdfast writing JSON without whitespace. @name is the text that precedes the
+ * value, such as "\"epoch\":"; its first occurrence is used. Thread-safe. */
 #ifndef HOLDFAST_TOOLS_BENCH_ANSWER_H
 #define HOLDFAST_TOOLS_BENCH_ANSWER_H
 
@@ -10,10 +10,11 @@
 /* The rest of @answer after @name; empty if @name does not occur. */
 struct slice bench_answer_after(struct slice answer, const char *name);
 
-/* 0 if there is no such number. */
+/* The number that follows @name; 0 if there is none. */
 uint64_t bench_answer_number(struct slice answer, const char *name);
 
-/* @name ends with the opening quote. False if there is no such id. */
+/* Copy the string that follows @name, which must end with the opening quote, to @id. Returns
+ * false if the string is missing or too long. */
 bool bench_answer_id(struct slice answer, const char *name, char id[LIMIT_ID_BYTES + 1]);
 
 #endif

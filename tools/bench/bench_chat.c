@@ -12,17 +12,17 @@
 #define ACTIVE_SESSIONS   20000
 #define USERS             1000000
 
-#define FIRST_SESSION_MS 1700000000000U /* The time in the id of session 0. */
+#define FIRST_SESSION_MS 1700000000000U /* Timestamp in the id of session 0. */
 #define SESSION_STEP_MS  10
 
 #define TEXT_BYTES   (4U << 20)
 #define WORD_BITS    14 /* The vocabulary has 2^14 words. */
 #define WORD_BYTES   12
-#define COMMON_WORDS 32 /* These are short. */
+#define COMMON_WORDS 32 /* The most frequent words, which are kept short. */
 
 #define AGENT "bench-chat"
 
-/* SplitMix64: number @n of a fixed random sequence. */
+/* Element @n of a fixed pseudorandom sequence (SplitMix64). */
 static uint64_t scramble(uint64_t n)
 {
     uint64_t x = (n + 1) * 0x9e3779b97f4a7c15;
@@ -37,7 +37,7 @@ static uint64_t draw(struct bench_chat *chat)
     return scramble(chat->random++);
 }
 
-/* Letters have about the frequencies of English, and words follow Zipf's law. */
+/* Generate chat->text. Letters have roughly English frequencies, and words follow Zipf's law. */
 static void make_text(struct bench_chat *chat)
 {
     static const char letters[] = "eeeeeetttttaaaaoooiiinnnsssrrrhhlldcumfpgwyb";
@@ -85,8 +85,8 @@ uint64_t bench_chat_choose_session(struct bench_chat *chat, uint64_t *n_sessions
 
 /* --- Parts of requests --- */
 
-/* A UUID whose random bits follow from @seed: of version 7 with @time_ms, or of version 4 if that
- * is 0. */
+/* Append a UUID whose random bits are derived from @seed: version 7 with timestamp @time_ms, or
+ * version 4 if @time_ms is 0. */
 static void add_uuid(struct buffer *out, uint64_t seed, uint64_t time_ms)
 {
     uint64_t halves[] = {scramble(2 * seed), scramble(2 * seed + 1)};
@@ -114,7 +114,7 @@ static void add_user_id(struct bench_chat *chat, uint64_t session)
     add_uuid(&chat->body, scramble(session) % USERS, 0);
 }
 
-/* The member "data" of an event, and the end of the event. */
+/* Append an event's "data" member with @size bytes of text, and close the event object. */
 static void add_data(struct bench_chat *chat, size_t size)
 {
     buffer_append_string(&chat->body, "\"data\":{\"text\":\"");
@@ -122,7 +122,7 @@ static void add_data(struct bench_chat *chat, size_t size)
     buffer_append_string(&chat->body, "\"}}");
 }
 
-/* An operation that appends questions, without its closing brace. */
+/* Append a transaction operation that adds question events to @session. Leaves the object open. */
 static void add_questions(struct bench_chat *chat, uint64_t session, unsigned n_events, size_t size)
 {
     struct buffer *body = &chat->body;
@@ -150,8 +150,8 @@ static void begin_request(const struct bench_chat *chat, const char *method, con
     buffer_append_string(out, path);
 }
 
-/* Append what follows the target of the request, with chat->body. It has an idempotency key of the
- * time @key_ms, unless that is 0. */
+/* Append everything after the request target: the headers and chat->body. Unless @key_ms is 0,
+ * add an idempotency key with that timestamp. */
 static void end_request(struct bench_chat *chat, uint64_t key_ms, struct buffer *out)
 {
     buffer_append_slice(out, buffer_slice(&chat->fields));
@@ -178,7 +178,7 @@ void bench_chat_stats(struct bench_chat *chat, struct buffer *out)
     end_request(chat, 0, out);
 }
 
-/* A condition makes it safe to repeat. A key would store a large answer for a day. */
+/* If-None-Match makes retries safe. An idempotency key would store the large response for a day. */
 void bench_chat_fill(struct bench_chat *chat, uint64_t first_session, uint64_t n_sessions,
                      struct buffer *out)
 {

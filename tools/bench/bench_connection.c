@@ -24,7 +24,7 @@ static bool is_up(const struct bench_connection *connection)
     return connection->state == BENCH_OPEN || connection->state == BENCH_PAUSED;
 }
 
-/* --- Breaking and closing --- */
+/* --- Failure, reconnection and closing --- */
 
 static void on_timer(uv_timer_t *timer)
 {
@@ -89,7 +89,7 @@ void bench_connection_free(struct bench_connection *connection)
     tls_close(connection->tls);
 }
 
-/* --- Answers --- */
+/* --- Receiving responses --- */
 
 static int on_body(llhttp_t *parser, const char *piece, size_t size)
 {
@@ -120,7 +120,7 @@ static void take_answers(struct bench_connection *connection, const void *bytes,
     bool is_good = llhttp_execute(&connection->parser, bytes, size) == HPE_OK;
 
     if (!is_up(connection)) {
-        return; /* The last answer ended the run. */
+        return; /* A response callback ended the run and closed the connection. */
     }
     if (!is_good) {
         break_off(connection, BENCH_BAD_ANSWER);
@@ -131,7 +131,8 @@ static void take_answers(struct bench_connection *connection, const void *bytes,
 
 static void begin_requests(struct bench_connection *connection);
 
-/* False: the connection broke by it. */
+/* Decrypt @received into all->plain, and send any bytes that TLS produces in reply. Returns
+ * false if this broke the connection. */
 static bool open_sealed(struct bench_connection *connection, struct slice received)
 {
     struct bench_connections *all = connection->all;
@@ -144,9 +145,9 @@ static bool open_sealed(struct bench_connection *connection, struct slice receiv
     status = tls_take(connection->tls, received, &all->plain, &all->wire, &error);
     buf = uv_buf_init((char *)all->wire.data, (unsigned)all->wire.size);
     if (buf.len > 0 && uv_try_write((uv_stream_t *)&connection->tcp, &buf, 1) != (int)buf.len) {
-        status = STATUS_IO; /* A few bytes that do not fit: nobody reads them. */
+        status = STATUS_IO; /* No room even for a few bytes: the server is not reading. */
     } else if (status == STATUS_PERMISSION) {
-        (void)snprintf(all->why, sizeof all->why, "%s", error.text); /* Fits. */
+        (void)snprintf(all->why, sizeof all->why, "%s", error.text); /* Cannot be truncated. */
     }
     if (status != STATUS_OK) {
         break_off(connection, is_up(connection) ? BENCH_LOST : BENCH_NOT_CONNECTED);
@@ -181,7 +182,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
     }
 }
 
-/* --- Requests --- */
+/* --- Sending requests --- */
 
 bool bench_connection_is_ready(const struct bench_connection *connection)
 {
@@ -204,7 +205,7 @@ static void on_written(uv_write_t *write, int rv)
     }
 }
 
-/* In place. False: the connection is broken. */
+/* Encrypt connection->out in place. Returns false if TLS has failed. */
 static bool seal(struct bench_connection *connection)
 {
     struct buffer *wire = &connection->all->wire;
@@ -258,7 +259,7 @@ void bench_connection_pause(struct bench_connection *connection)
     }
 }
 
-/* --- Describing --- */
+/* --- Diagnostics --- */
 
 static const char *state_in_words(const struct bench_connection *connection)
 {
@@ -326,7 +327,8 @@ static void begin_handshakes(uv_timer_t *timer)
         stop_waiting(connection);
         begin_reading(connection);
         connection->tls = tls_connect_server(all->trust, connection->endpoint->host);
-        (void)open_sealed(connection, slice_of(NULL, 0)); /* The server goes on. */
+        /* Send the ClientHello. The server's reply continues the handshake in on_read(). */
+        (void)open_sealed(connection, slice_of(NULL, 0));
         connection = first_waiting(all);
     }
 }
@@ -339,7 +341,8 @@ static void stop_waiting(struct bench_connection *connection)
     queue_remove(&connection->link);
     (void)uv_timer_stop(&connection->timer); /* Cannot fail. */
     next = first_waiting(connection->all);
-    if (next != NULL) { /* Without a delay, libuv would call it in this turn. */
+    /* Use a delay of 1 ms: with 0, libuv would run the timer in this same loop iteration. */
+    if (next != NULL) {
         CHECK(uv_timer_start(&next->timer, begin_handshakes, 1, 0) == 0);
     }
 }
@@ -364,7 +367,7 @@ static void on_connected(uv_connect_t *connect, int rv)
         break_off(connection, BENCH_NOT_CONNECTED);
         return;
     }
-    (void)uv_tcp_nodelay(&connection->tcp, 1); /* Slower without, not wrong. */
+    (void)uv_tcp_nodelay(&connection->tcp, 1); /* A failure only costs latency. */
     if (connection->endpoint->scheme == ADDRESS_HTTPS) {
         wait_for_handshake(connection);
         return;

@@ -1,11 +1,10 @@
-/* A connection of the load that is made anew whenever it breaks. Answers come in the order of the
- * requests.
+/* A benchmark connection that reconnects whenever it breaks. Responses arrive in request order.
  *
  *   DOWN --timer--> CONNECTING --on_connected--> OPEN <--timer--> PAUSED
  *     ^                 |                          |                |
  *     +--on_closed-- BREAKING <--------------------+----------------+
  *
- * One thread, that of the loop. */
+ * Use only from the event loop's thread. */
 #ifndef HOLDFAST_TOOLS_BENCH_CONNECTION_H
 #define HOLDFAST_TOOLS_BENCH_CONNECTION_H
 
@@ -18,33 +17,34 @@
 #include "tools/client/endpoint.h"
 
 #define BENCH_READ_BYTES (64u << 10)
-/* TLS handshakes that begin in one turn of the loop. Each needs milliseconds of CPU time, and a
- * node closes the connection after 10 s. A busy machine cannot finish hundreds in that time. */
+/* TLS handshakes started per loop iteration. Each takes milliseconds of CPU time, and a node
+ * drops an unfinished handshake after 10 s, too soon for a busy machine to finish hundreds. */
 #define BENCH_HANDSHAKES_PER_TURN 8u
 
 struct bench_connection;
 
 enum bench_breach {
-    BENCH_NOT_CONNECTED, /* It could not be made. */
-    BENCH_LOST,          /* It was open. */
-    BENCH_BAD_ANSWER,    /* Something came that is no answer to a request. */
+    BENCH_NOT_CONNECTED, /* Connecting failed. */
+    BENCH_LOST,          /* An open connection broke. */
+    BENCH_BAD_ANSWER,    /* The server sent an invalid or unsolicited response. */
 };
 
-/* What all connections of a run share. */
+/* State shared by all connections of a run. */
 struct bench_connections {
     uv_loop_t *loop;
-    bool with_bodies; /* Else answers are given without theirs. */
-    /* It takes requests again: it was opened, answers came, the operating system has taken what it
-     * could not take at once, or a pause is over. */
+    bool with_bodies; /* If false, on_answer() receives empty bodies. */
+    /* Called when the connection may be ready for more requests: after connecting, receiving
+     * responses, completing a pending write, or ending a pause. */
     void (*on_ready)(struct bench_connection *connection);
-    /* False: nobody asked for it. @body is valid until the next answer. */
+    /* Called for each response; must return false if no request was pending. @body is valid
+     * until the next response. */
     bool (*on_answer)(struct bench_connection *connection, unsigned status, struct slice body);
-    /* What was not answered never will be. */
+    /* Called when the connection fails. Pending requests will never be answered. */
     void (*on_broken)(struct bench_connection *connection, enum bench_breach breach);
-    char why[ERROR_MAX_TEXT]; /* The last one with which TLS failed; "": none. */
+    char why[ERROR_MAX_TEXT]; /* The last TLS handshake error; "" if there was none. */
     /* Private. */
-    struct tls_trust *trust; /* NULL: no server speaks TLS. */
-    struct queue waiting; /* Connections whose handshake begins when the first one's timer fires. */
+    struct tls_trust *trust; /* NULL if no endpoint uses TLS. */
+    struct queue waiting;    /* Connections waiting for a handshake; uses the first one's timer. */
     struct buffer plain;
     struct buffer wire;
     llhttp_settings_t settings;
@@ -62,52 +62,55 @@ struct bench_connection {
         BENCH_BREAKING,
         BENCH_CLOSED
     } state;
-    bool is_writing; /* libuv holds the rest of @out. */
-    bool is_waiting; /* It is in all->waiting. */
+    bool is_writing; /* A uv_write() of the rest of @out is pending. */
+    bool is_waiting; /* True while queued in all->waiting. */
     struct link link;
     const struct sockaddr *address;
     const struct address *endpoint;
-    struct tls *tls; /* NULL: it speaks HTTP alone. */
+    struct tls *tls; /* NULL for plain HTTP. */
     uv_tcp_t tcp;
     uv_connect_t connect;
     uv_write_t write;
     uv_timer_t timer;
     llhttp_t parser;
-    struct buffer out; /* Requests that the operating system did not take yet. */
+    struct buffer out; /* Request bytes not yet written to the socket. */
     struct buffer body;
-    uint64_t read_bytes; /* From the socket, since the last request or since it was opened. */
+    uint64_t read_bytes; /* Bytes received since the last send or connect. */
 };
 
-/* Set the callbacks first. */
+/* Set the callbacks in @all before calling this. */
 void bench_connections_init(struct bench_connections *all);
-/* If one of @endpoints is https://: read the certificates to trust. STATUS_INVALID. */
+/* Load the trusted certificates if any of @endpoints uses https://. Returns STATUS_INVALID if
+ * they cannot be loaded. */
 MUST_USE enum status bench_connections_trust(struct bench_connections *all,
                                              const struct endpoints *endpoints,
                                              struct error *error);
-/* The same, and look up the address of each endpoint. */
+/* Like bench_connections_trust(), and also resolve each endpoint into @addresses. */
 MUST_USE enum status bench_connections_prepare(struct bench_connections *all,
                                                const struct endpoints *endpoints,
                                                struct sockaddr_storage addresses[ENDPOINTS_MAX],
                                                struct error *error);
 void bench_connections_free(struct bench_connections *all);
 
-/* @connection is zeroed; the others are borrowed. @address is that of @endpoint. */
+/* Start connecting to @address, the resolved address of @endpoint. @connection must be zeroed;
+ * the other arguments are borrowed. */
 void bench_connection_open(struct bench_connection *connection, struct bench_connections *all,
                            const struct sockaddr *address, const struct address *endpoint);
 
-/* False: what is appended to connection->out has to wait for on_ready(). */
+/* If this returns false, wait for on_ready() before appending requests to connection->out. */
 bool bench_connection_is_ready(const struct bench_connection *connection);
 
-/* Send what was appended to connection->out. False if the connection broke by it. */
+/* Send the contents of connection->out. Returns false if the attempt broke the connection. */
 bool bench_connection_send(struct bench_connection *connection);
 
-/* Send nothing for a while: the server refuses. */
+/* Back off: stop sending briefly after the server has rejected a request. */
 void bench_connection_pause(struct bench_connection *connection);
 
-/* Append its state in words, with enough to tell on which side a request or its answer is stuck. */
+/* Append the connection's state and socket queue sizes, which show on which side a request or
+ * response is stuck. */
 void bench_connection_describe(const struct bench_connection *connection, struct buffer *text);
 
-/* No callback comes from here on. bench_connection_free() after the loop has ended. */
+/* No callbacks run after this. Call bench_connection_free() after the loop has ended. */
 void bench_connection_close(struct bench_connection *connection);
 void bench_connection_free(struct bench_connection *connection);
 

@@ -1,12 +1,12 @@
-/* Workers and producers, each with a connection of its own.
+/* Workers and producers, each with its own connection.
  *
- * A worker: PUT its instance, then one poll after the other; each completes the task that the last
- * one brought. A producer: one POST after the other, while fewer tasks wait than there are workers;
- * in the open loop, when one is due.
+ * A worker registers with a PUT and then polls repeatedly; each poll also completes the task that
+ * the previous one returned. A producer POSTs one task at a time: whenever fewer tasks are waiting
+ * than there are workers or, in an open loop, when the next task is due.
  *
- * A task's payload begins with the time at which it was sent, so the worker that gets it knows how
- * old it is. What can go wrong: a request is refused or not answered: it is counted, and the next
- * one is sent after a while. A worker repeats what it said; that changes nothing twice. */
+ * A task's payload starts with its send time, from which the worker computes the latency. A
+ * rejected or unanswered request counts as an error, and the next one is sent after a short delay.
+ * A worker then repeats the same request, which is idempotent. */
 #include "tools/bench/bench_tasks.h"
 
 #include <inttypes.h>
@@ -31,16 +31,16 @@ struct actor {
     struct bench_connection wire;
     bool is_worker;
     bool is_asked;
-    uint64_t number;     /* Of the worker, or of the producer. */
-    struct buffer begin; /* Heads of requests: to register, and to poll or to create a task. */
+    uint64_t number;     /* Workers and producers are numbered separately. */
+    struct buffer begin; /* Request heads: @begin registers; @go_on polls or creates a task. */
     struct buffer go_on;
-    /* A worker. */
-    uint64_t epoch;                   /* 0: it is not registered. */
-    char task_id[LIMIT_ID_BYTES + 1]; /* To be completed; empty: none. */
+    /* Workers only. */
+    uint64_t epoch;                   /* 0 until the worker has registered. */
+    char task_id[LIMIT_ID_BYTES + 1]; /* Task that the next poll completes; empty if none. */
     uint64_t task_epoch;
-    /* A producer. */
+    /* Producers only. */
     uint64_t since_ns;
-    struct link idle; /* In run->idle if is_idle. */
+    struct link idle; /* Links the producer into run->idle while is_idle is set. */
     bool is_idle;
 };
 
@@ -59,9 +59,9 @@ struct run {
     uint64_t measure_ns;
     uint64_t end_ns;
     uint64_t n_registered;
-    uint64_t n_waiting; /* Tasks that were sent, and not taken. */
-    uint64_t n_begun;   /* Open loop. */
-    struct queue idle;  /* Producers. */
+    uint64_t n_waiting; /* Tasks sent but not yet received by a worker. */
+    uint64_t n_begun;   /* Tasks started so far; open loop only. */
+    struct queue idle;  /* Producers that are ready to send a task. */
 };
 
 static bool is_measured(const struct run *run, uint64_t time_ns)
@@ -71,7 +71,7 @@ static bool is_measured(const struct run *run, uint64_t time_ns)
 
 /* --- Requests --- */
 
-/* The beginning of a request, up to the length of its body. */
+/* Build a request head up to, but excluding, the value of Content-Length. */
 static struct buffer make_head(const struct run *run, const char *method, const char *path)
 {
     struct buffer head = BUFFER_EMPTY;
@@ -82,7 +82,7 @@ static struct buffer make_head(const struct run *run, const char *method, const 
     return head;
 }
 
-/* Send what is in run->body. */
+/* Send a request consisting of @head and run->body. */
 static void ask(struct actor *actor, const struct buffer *head)
 {
     struct buffer *out = &actor->wire.out;
@@ -93,7 +93,7 @@ static void ask(struct actor *actor, const struct buffer *head)
     buffer_append_slice(out, buffer_slice(&actor->run->body));
     buffer_clear(&actor->run->body);
     actor->is_asked = true;
-    (void)bench_connection_send(&actor->wire); /* on_broken() tells. */
+    (void)bench_connection_send(&actor->wire); /* on_broken() reports a failure. */
 }
 
 static void ask_as_worker(struct actor *actor)
@@ -132,7 +132,7 @@ static void ask_as_producer(struct actor *actor, uint64_t since_ns)
     ask(actor, &actor->go_on);
 }
 
-/* --- Whose turn it is --- */
+/* --- Scheduling the producers --- */
 
 static uint64_t due_ns(const struct run *run)
 {
@@ -141,7 +141,8 @@ static uint64_t due_ns(const struct run *run)
     return run->begin_ns + (uint64_t)(after_s * 1e9);
 }
 
-/* May a task be made? Gives the time since when it is late; 0: not yet. */
+/* Claim the next task if one may be created now. Returns the time from which its latency counts
+ * (its due time in an open loop), or 0 if the producer must wait. */
 static uint64_t take_turn(struct run *run, uint64_t now_ns)
 {
     uint64_t since_ns = now_ns;
@@ -194,9 +195,9 @@ static void on_ready(struct bench_connection *wire)
     }
 }
 
-/* --- Answers --- */
+/* --- Responses --- */
 
-/* What it completed is complete. Keep the next task, if one came. */
+/* Handle a poll response: count the previous task as completed, and store the new one, if any. */
 static void take_task(struct actor *actor, struct slice answer)
 {
     struct run *run = actor->run;
@@ -208,10 +209,11 @@ static void take_task(struct actor *actor, struct slice answer)
         actor->task_id[0] = '\0';
     }
     if (!bench_answer_id(answer, "{\"id\":\"", actor->task_id)) {
-        return; /* The answer has no valid task. */
+        return; /* The response has no valid task. */
     }
     actor->task_epoch = bench_answer_number(answer, "\"epoch\":");
-    run->n_waiting -= run->n_waiting > 0 ? 1 : 0; /* A lost answer may have been counted. */
+    /* Avoid underflow: note_failure() may already have subtracted this task. */
+    run->n_waiting -= run->n_waiting > 0 ? 1 : 0;
     if (is_measured(run, made_ns)) {
         histogram_record(&run->result->taken_ns, now_ns - made_ns);
     }
@@ -241,7 +243,8 @@ static void note_failure(struct actor *actor)
     actor->is_asked = false;
     run->result->errors += is_measured(run, uv_hrtime()) ? 1 : 0;
     if (!actor->is_worker) {
-        run->n_waiting -= run->n_waiting > 0 ? 1 : 0; /* Perhaps it is there, and one more waits. */
+        /* Assume that the task was not created. If it was, one more task waits than is counted. */
+        run->n_waiting -= run->n_waiting > 0 ? 1 : 0;
     }
 }
 
@@ -276,7 +279,7 @@ static void on_broken(struct bench_connection *wire, enum bench_breach breach)
     }
 }
 
-/* --- All of them --- */
+/* --- Starting and stopping the run --- */
 
 static void on_handle_closed(uv_handle_t *handle)
 {

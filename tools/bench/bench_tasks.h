@@ -1,23 +1,24 @@
-/* Workers and producers: how many tasks a cluster gives out, and how soon after they were made.
+/* The tasks workload: measures task throughput, and the latency from creation to delivery.
  *
- * Each worker registers as an instance, gets one task at a time and completes it; as many
- * producers create tasks one by one. In the closed loop they go on while fewer tasks wait than
- * there are workers; with --rate, each task is made when it is due. */
+ * Each worker registers as an instance, then takes and completes one task at a time. The same
+ * number of producers create tasks one by one. In a closed loop, they do so whenever fewer tasks
+ * are waiting than there are workers; with --rate, each task is created at its scheduled time. */
 #ifndef HOLDFAST_TOOLS_BENCH_TASKS_H
 #define HOLDFAST_TOOLS_BENCH_TASKS_H
 
 #include "tools/bench/bench_options.h"
 #include "tools/bench/histogram.h"
 
-/* Of the measured time. */
+/* Results of the measurement period, excluding the warm-up. */
 struct bench_tasks_result {
     uint64_t completed;
-    struct histogram taken_ns; /* From before a task was sent to its arrival at a worker. */
-    struct histogram made_ns;  /* Of the request that created it. */
-    uint64_t errors;           /* Requests that were refused or not answered. */
+    struct histogram taken_ns; /* From sending a task (or its due time) until a worker gets it. */
+    struct histogram made_ns;  /* Latency of the request that creates a task. */
+    uint64_t errors;           /* Requests that were rejected or got no response. */
 };
 
-/* Run it. STATUS_INVALID: an address is not known. STATUS_TIMEOUT: no worker could register. */
+/* Run the workload. Returns STATUS_INVALID if an endpoint cannot be resolved, and STATUS_TIMEOUT
+ * if no worker could register. */
 MUST_USE enum status bench_tasks_run(const struct bench_options *options,
                                      struct bench_tasks_result *result, struct error *error);
 

@@ -14,7 +14,7 @@ static void on_tick(uv_poll_t *poll, int rv, int events)
 
     (void)events;
     CHECK(rv == 0);
-    /* Nothing to read means that it was armed anew meanwhile; it will fire again. */
+    /* If there is nothing to read, the timer has not expired yet and will fire later. */
     if (read(ticker->fd, &expirations, sizeof expirations) < 0) {
         return;
     }
@@ -57,5 +57,5 @@ void bench_ticker_close(struct bench_ticker *ticker)
 
 void bench_ticker_free(struct bench_ticker *ticker)
 {
-    (void)close(ticker->fd); /* Nothing was written to it. */
+    (void)close(ticker->fd); /* A timerfd has no data to lose. */
 }

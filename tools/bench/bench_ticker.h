@@ -1,4 +1,4 @@
-/* Tells when the next request of an open loop is due, more exactly than a timer of libuv. */
+/* A timer that schedules the requests of an open loop more precisely than libuv's timers. */
 #ifndef HOLDFAST_TOOLS_BENCH_TICKER_H
 #define HOLDFAST_TOOLS_BENCH_TICKER_H
 
@@ -15,13 +15,13 @@ struct bench_ticker {
     uv_poll_t poll;
 };
 
-/* Set the callback first. */
+/* Set ticker->on_due before calling this. */
 void bench_ticker_init(struct bench_ticker *ticker, uv_loop_t *loop);
 
-/* Call on_due() once @due_ns has come, at most every 50 us. Does nothing if it is armed already. */
+/* Call on_due() at @due_ns, but no sooner than 50 us from now. Does nothing if already armed. */
 void bench_ticker_arm(struct bench_ticker *ticker, uint64_t now_ns, uint64_t due_ns);
 
-/* In the loop; then bench_ticker_free() after it. */
+/* Call while the loop runs; call bench_ticker_free() after the loop has ended. */
 void bench_ticker_close(struct bench_ticker *ticker);
 void bench_ticker_free(struct bench_ticker *ticker);
 

@@ -2,12 +2,12 @@
  *
  *   COUNTING  one client reads the statistics of the namespace
  *   FILLING   with --fill, all clients store sessions until there are enough
- *   TURNING   each client registers as a worker and repeats ASK, POLL, READ, ANSWER. After the end
- *             of the time it finishes its turn, so every question gets an answer
+ *   TURNING   each client registers as a worker and repeats ASK, POLL, READ, ANSWER. When time is
+ *             up, the client finishes its turn, so every question gets an answer
  *   CHECKING  one client reads the statistics again
  *
- * A request whose connection breaks, or that gets 429, 503 or 504, is sent again unchanged. Any
- * other refusal ends the run. */
+ * A request whose connection breaks, or that gets 429, 503 or 504, is retried unchanged. Any
+ * other error response ends the run. */
 #include "tools/bench/bench_turns.h"
 
 #include <inttypes.h>
@@ -23,7 +23,7 @@
 #include "tools/bench/bench_connection.h"
 #include "tools/bench/bench_ticker.h"
 
-#define FILL_SESSIONS 50 /* In one transaction. */
+#define FILL_SESSIONS 50 /* Sessions per fill transaction. */
 #define NS_PER_MS     UINT64_C(1000000)
 
 enum phase { COUNTING, FILLING, TURNING, CHECKING, ENDED };
@@ -34,16 +34,16 @@ struct client {
     struct bench_connection wire;
     uint64_t number;
     enum step step;
-    struct buffer request; /* Of the step; kept until it is answered. */
+    struct buffer request; /* The current step's request, kept for retries. */
     bool was_connected;
     bool is_sent;
-    uint64_t n_attempts; /* Of the step. */
-    uint64_t first_ns;   /* When the first was sent, ... */
-    uint64_t last_ns;    /* ... and the last. */
-    char setback[64];    /* Why it last had to be repeated; "": it never had to. */
-    bool is_early;       /* Its turn is not due yet, and it is in run->early. */
+    uint64_t n_attempts; /* Times that the current request was sent. */
+    uint64_t first_ns;   /* Time of the first attempt. */
+    uint64_t last_ns;    /* Time of the latest attempt. */
+    char setback[64];    /* Reason for the latest retry; "" if there was none. */
+    bool is_early;       /* Waiting in run->early until its turn is due. */
     struct link link;
-    uint64_t epoch; /* Of its instance. */
+    uint64_t epoch; /* Epoch of the client's worker instance. */
     uint64_t began_ns;
     struct bench_chat_task task;
 };
@@ -61,8 +61,8 @@ struct run {
     uv_loop_t loop;
     uv_timer_t watchdog;
     struct bench_ticker ticker;
-    struct queue early;   /* Clients, in the order of their turns. */
-    uint64_t n_scheduled; /* Turns, with --rate. */
+    struct queue early;   /* Clients waiting for their turn, ordered by due time. */
+    uint64_t n_scheduled; /* Turns scheduled so far; only with --rate. */
     struct sockaddr_storage addresses[ENDPOINTS_MAX];
     struct bench_connections wires;
     struct bench_chat chat;
@@ -80,7 +80,7 @@ struct run {
     uint64_t n_taken; /* Tasks that polls returned. */
 };
 
-/* The reason is in run->error, unless @status is STATUS_OK. */
+/* Stop the run. Unless @status is STATUS_OK, run->error must already hold the reason. */
 static void end_run(struct run *run, enum status status)
 {
     run->phase = ENDED;
@@ -103,7 +103,9 @@ static void on_ready(struct bench_connection *wire)
     }
     if (!client->was_connected) {
         client->was_connected = true;
-        client->run->progress_ns = uv_hrtime(); /* Hundreds of TLS handshakes take a while. */
+        /* A first connection counts as progress, because hundreds of TLS handshakes take a
+         * while. */
+        client->run->progress_ns = uv_hrtime();
     }
     if (client->step == IDLE || client->is_sent || client->is_early) {
         return;
@@ -117,7 +119,7 @@ static void on_ready(struct bench_connection *wire)
     (void)bench_connection_send(wire); /* on_broken() reports a failure. */
 }
 
-/* Gives the buffer for the request of @step, which on_ready() sends. */
+/* Start @step. Returns the buffer in which to build its request; on_ready() sends it. */
 static struct buffer *begin_step(struct client *client, enum step step)
 {
     client->step = step;
@@ -167,7 +169,7 @@ static void on_due(struct bench_ticker *ticker)
     }
 }
 
-/* Returns when the next turn is due. */
+/* Returns the time at which the next turn is due. */
 static uint64_t schedule_turn(struct run *run, uint64_t now_ns)
 {
     if (run->options->rate == 0) {
@@ -228,9 +230,9 @@ static void begin_phase(struct run *run, enum phase phase, uint64_t now_ns)
     }
 }
 
-/* --- Answers --- */
+/* --- Responses --- */
 
-/* The length of the method and the target, with which the client's request begins. */
+/* Length of the "METHOD target" prefix of the client's request. */
 static int request_name_length(const struct client *client)
 {
     const uint8_t *end =
@@ -330,7 +332,8 @@ static enum status take_task(struct client *client, struct slice answer)
     return STATUS_OK;
 }
 
-/* After many questions have queued in one session, their answers can fill the whole page. */
+/* A history page must contain a question, or be full of answers. The latter happens when many
+ * questions were queued in one session. */
 static bool is_valid_history(struct slice page)
 {
     if (bench_answer_after(page, "\"type\":\"question\"").size > 0) {
@@ -354,7 +357,7 @@ static void count_turn(const struct client *client, uint64_t now_ns)
     if (run->options->prints_turns) {
         (void)printf("%" PRIu64 " %.3f\n", clock_wall_ms(),
                      (double)(now_ns - client->began_ns) / (double)NS_PER_MS);
-        (void)fflush(stdout); /* Like the report, it has no reader to tell of a failure. */
+        (void)fflush(stdout); /* As for the final report, a write error cannot be reported. */
     }
 }
 
@@ -362,7 +365,7 @@ static enum status take_answer(struct client *client, struct slice answer, uint6
 {
     struct run *run = client->run;
 
-    if (client->step != POLL) { /* A poll also succeeds if tasks never come. */
+    if (client->step != POLL) { /* Polls are not progress: they succeed even without tasks. */
         run->progress_ns = now_ns;
     }
     switch (client->step) {
@@ -422,7 +425,8 @@ static bool on_answer(struct bench_connection *wire, unsigned http_status, struc
     } else if (run->n_busy == 0) {
         begin_phase(run, next_phase(run), now_ns);
         for (uint64_t i = 0; i < run->options->connections; i++) {
-            if (i != client->number) { /* This one sends after its parser has returned. */
+            /* The current client sends later, after its HTTP parser has returned. */
+            if (i != client->number) {
                 on_ready(&run->clients[i].wire);
             }
         }
@@ -442,7 +446,7 @@ static void on_broken(struct bench_connection *wire, enum bench_breach breach)
     client->is_sent = false;
 }
 
-/* --- Stalls --- */
+/* --- Stall detection and reporting --- */
 
 static const char *const step_names[] = {
     [STATS] = "statistics", [FILL] = "fill",    [REGISTER] = "registration", [ASK] = "question",
@@ -472,7 +476,8 @@ static void describe_client(const struct client *client, uint64_t now_ns, struct
     buffer_append_byte(text, '\n');
 }
 
-/* Keep the clients whose last attempts are the oldest, in that order. @oldest has a spare place. */
+/* Insert @client into @oldest, which is sorted by the time of the latest attempt, oldest first.
+ * The extra element receives the client that drops off the list. */
 static void keep_oldest(const struct client *oldest[BENCH_TURNS_LISTED + 1], uint64_t n_before,
                         const struct client *client)
 {
@@ -484,7 +489,8 @@ static void keep_oldest(const struct client *oldest[BENCH_TURNS_LISTED + 1], uin
     oldest[place] = client;
 }
 
-/* Grouping keeps the one client that is stuck from being hidden by hundreds that wait for it. */
+/* Report the clients of @node that are at @step. Grouping prevents one stuck client from being
+ * hidden among hundreds that wait for it. */
 static void describe_group(const struct run *run, size_t node, enum step step, uint64_t now_ns)
 {
     const struct endpoints *endpoints = &run->options->endpoints;
@@ -535,7 +541,7 @@ static void on_watchdog(uv_timer_t *watchdog)
     }
 }
 
-/* --- The run --- */
+/* --- Starting and stopping the run --- */
 
 static void start(struct run *run)
 {
@@ -557,7 +563,7 @@ static void start(struct run *run)
     run->ticker.owner = run;
     bench_ticker_init(&run->ticker, &run->loop);
     run->clients = memory_new_zeroed(options->connections, sizeof *run->clients);
-    /* Client 0 begins the run, so it connects last. */
+    /* Client 0 sends the run's first request, so connect it last. */
     for (uint64_t i = options->connections; i-- > 0;) {
         size_t node = i % options->endpoints.count;
 

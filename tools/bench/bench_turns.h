@@ -1,7 +1,7 @@
-/* Chat turns: how many a cluster completes, and how long each takes.
+/* The chat workload: measures the throughput and latency of chat turns.
  *
- * Each client repeats the four requests of a turn (bench_chat.h): it asks a question, polls for a
- * task, which may be that of another client, reads the task's session, and answers. */
+ * Each client repeats the four requests of a turn (bench_chat.h): it stores a question, polls for a
+ * task (possibly another client's), reads that task's session, and stores an answer. */
 #ifndef HOLDFAST_TOOLS_BENCH_TURNS_H
 #define HOLDFAST_TOOLS_BENCH_TURNS_H
 
@@ -9,23 +9,23 @@
 #include "tools/bench/histogram.h"
 
 #define BENCH_TURNS_STALL_S 30
-/* Clients in a stall's report, for each endpoint and kind of request. */
+/* Maximum number of clients that a stall report lists per endpoint and request type. */
 #define BENCH_TURNS_LISTED 3
 
 struct bench_turns_result {
-    uint64_t filled; /* Sessions. */
+    uint64_t filled; /* Sessions stored by --fill. */
     uint64_t fill_ms;
-    uint64_t turns;              /* All, including those of the warm-up. */
-    uint64_t completed;          /* Turns that ended in the measured time. */
-    struct histogram latency_ns; /* Of the turns that began in the measured time. */
-    uint64_t repeated;           /* Requests that were sent again. */
-    /* After a stall: lines that say what the clients were waiting for. The caller closes it. */
+    uint64_t turns;              /* All turns, including the warm-up. */
+    uint64_t completed;          /* Turns that ended in the measurement period. */
+    struct histogram latency_ns; /* Latency of the turns that began in the measurement period. */
+    uint64_t repeated;           /* Number of retried requests. */
+    /* After a stall, a report of what the clients were waiting for. The caller closes it. */
     struct buffer stall;
 };
 
-/* Fill if that was asked for, run the turns, and check that the namespace has their events and none
- * of their tasks is unfinished. STATUS_INVALID: an address is not known, a request was refused, or
- * the check failed. STATUS_TIMEOUT: only polls succeeded for @stall_s. */
+/* Fill the namespace if requested, run the turns, then check that all their events exist and all
+ * their tasks have finished. Returns STATUS_INVALID if an endpoint cannot be resolved, a request is
+ * rejected or the check fails, and STATUS_TIMEOUT if nothing but polls succeeds for @stall_s. */
 MUST_USE enum status bench_turns_run(const struct bench_options *options, unsigned stall_s,
                                      struct bench_turns_result *result, struct error *error);
 
