@@ -32,7 +32,8 @@ json_t *cli_access_rights(const struct cli *cli)
                             cli->options->n_operands - 1);
 }
 
-/* The rights were accepted, so the name needs no encoding. */
+/* Warn if the namespace does not exist. @name needs no percent-encoding, because the server has
+ * already validated the rights that contain it. */
 static void check_namespace(struct cli *cli, const char *name)
 {
     struct client_request request = {.method = "GET", .is_once = true};
@@ -50,7 +51,7 @@ static void check_namespace(struct cli *cli, const char *name)
 void cli_access_check_namespaces(struct cli *cli)
 {
     json_t *rights = cli_access_rights(cli);
-    json_t *names = json_object(); /* Each one once. */
+    json_t *names = json_object(); /* Used as a set, to remove duplicates. */
     const char *name;
     json_t *value;
 

@@ -1,23 +1,23 @@
-/* What the commands on tokens and on issuers share: both have a name and rights. */
+/* Shared by the token and issuer commands: both resources have a name and rights. */
 #ifndef HOLDFAST_TOOLS_CLI_ACCESS_H
 #define HOLDFAST_TOOLS_CLI_ACCESS_H
 
 #include "tools/cli/cli_run.h"
 
-/* The words in @texts: one in each, or several with commas or blanks between them; "none" for none.
- */
+/* Split @texts at commas and whitespace into a JSON array of words. The single word "none"
+ * yields an empty array. */
 json_t *cli_access_words(const char *const *texts, size_t n);
-/* The same for the operands after the name. */
+/* The rights in the operands after the name, split as by cli_access_words(). */
 json_t *cli_access_rights(const struct cli *cli);
 
-/* Warn of each namespace that those rights name and that does not exist. Rights may be given
- * before their namespace is created, so this is no failure. */
+/* Warn about each nonexistent namespace in the rights operands. This is not an error, because
+ * rights may be granted before their namespace is created. */
 void cli_access_check_namespaces(struct cli *cli);
 
-/* Print @document, or without -o json only @verb and the name. Takes it. */
+/* Print @document with -o json, otherwise only @verb and the name. Releases @document. */
 void cli_access_print(struct cli *cli, const char *verb, json_t *document);
 
-/* The member @name of @row, a list of words, as a cell. */
+/* Add the string array @name of @row as one cell, joined by spaces. */
 void cli_access_add_cell(struct table *table, const json_t *row, const char *name);
 
 #endif

@@ -1,5 +1,5 @@
-/* holdfast requests, and holdfast status --rates: what the members remember of their recent work.
- */
+/* holdfast requests and holdfast status --rates: show the recent activity that members keep in
+ * memory. */
 #include <stdio.h>
 
 #include "tools/cli/cli_run.h"
@@ -46,7 +46,7 @@ static enum cli_exit show(struct cli *cli, struct client_request *request,
 
 /* --- Rates --- */
 
-/* The bound within which @percent of the responses of @step came. */
+/* Add a cell with the histogram bound below which @percent of the response times in @step fall. */
 static void add_percentile(struct table *table, const json_t *bounds, const json_t *step,
                            double percent)
 {
@@ -123,7 +123,7 @@ enum cli_exit cli_show_rates(struct cli *cli)
 
 /* --- Requests --- */
 
-/* Method and route; the namespace has a column of its own. */
+/* Add a cell with the method and route. The namespace prefix is omitted: it has its own column. */
 static void add_route(struct table *table, const json_t *item)
 {
     static const char base[] = "/v1/namespaces/{ns}/";
@@ -133,7 +133,7 @@ static void add_route(struct table *table, const json_t *item)
                      strncmp(route, base, sizeof base - 1) == 0 ? route + sizeof base - 1 : route);
 }
 
-/* Such as "leader 950ms, commit 3ms". */
+/* Add a cell with the time that the request spent waiting, such as "leader 950ms, commit 3ms". */
 static void add_waits(struct table *table, const json_t *item)
 {
     static const char *const waits[][2] = {{"leader", "leader_ms"},
@@ -193,7 +193,7 @@ static void add_refusal(struct table *table, const json_t *item)
     cli_add_cell(table, item, "detail");
 }
 
-/* Print the newest of @items under @names, which begin with TIME, TOKEN and NAMESPACE. */
+/* Print the newest @items as a table. The headings @names start with TIME, TOKEN and NAMESPACE. */
 static void print_items(struct cli *cli, const json_t *items, const char *const *names,
                         void (*add)(struct table *table, const json_t *item))
 {
@@ -231,7 +231,8 @@ static void print_slow(struct cli *cli, const json_t *answer)
     print_items(cli, json_object_get(answer, "items"), names, add_slow);
 }
 
-/* Refusals have a table of their own, so that they cannot push the deletions out of it. */
+/* Rejected requests get their own table, so that they cannot crowd deletions out of the listed
+ * rows. */
 static void print_audit(struct cli *cli, const json_t *answer)
 {
     static const char *const change_names[] = {"TIME",   "TOKEN",  "NAMESPACE",

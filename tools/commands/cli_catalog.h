@@ -6,7 +6,7 @@
 
 void cli_append_version(struct buffer *out);
 
-/* The arrays of all folders, in the order of the help; see cli_command_at(). */
+/* The command arrays of all folders, in help order; see cli_command_at(). */
 extern const struct cli_command *const cli_catalog[];
 
 extern const struct cli_command cli_status_commands[];
@@ -27,7 +27,7 @@ extern const struct cli_command cli_invite_commands[];
 extern const struct cli_command cli_leadership_commands[];
 extern const struct cli_command cli_tls_commands[];
 
-/* cli_activity.c: holdfast status --rates. */
+/* Run holdfast status --rates. Defined in cli_activity.c. */
 enum cli_exit cli_show_rates(struct cli *cli);
 
 #endif

@@ -1,10 +1,9 @@
-/* holdfast session events --follow, and watch: print events, or changes, as they come.
+/* holdfast session events --follow and holdfast watch: print events or changes as they arrive.
  *
- * 1. One node is asked for a stream, whose frames are taken apart as they come.
- * 2. When it ends, breaks, or is silent for longer than a node ever is, the next node continues
- *    behind the last frame that was printed.
+ * The command requests a stream from one node and parses its frames as they arrive. If the stream
+ * ends, breaks or is silent for SILENT_MS, the next node resumes it after the last frame printed.
  *
- * It ends with --timeout, if that is given, or when a node says that it will never work. */
+ * The command ends when an explicit --timeout expires, or when a node responds with 4xx. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -20,19 +19,19 @@
 #include "tools/commands/cli_follow.h"
 
 #define CONNECT_MS 2000
-#define SILENT_MS  40000u /* A node sends something every 15 s. */
+#define SILENT_MS  40000u /* A healthy node sends at least a keepalive every 15 s. */
 #define RETURN_MS  200u
 
 struct follower {
     struct cli *cli;
     enum cli_stream stream;
     struct exchange_client *exchange;
-    struct buffer frames; /* What came of the next one. */
-    uint64_t last_id;     /* 0: the stream begins where the user says. */
+    struct buffer frames; /* Received bytes of the next, incomplete frame. */
+    uint64_t last_id;     /* Id of the last frame; 0 before the first one. */
     uint64_t heard_ms;
-    uint64_t end_ms; /* UINT64_MAX: never. */
-    int write_error; /* Of standard output; 0: none. */
-    size_t n_silent; /* Attempts since something came. */
+    uint64_t end_ms; /* Deadline; UINT64_MAX if there is none. */
+    int write_error; /* errno of a failed write to standard output, or 0. */
+    size_t n_silent; /* Failed attempts since data was last received. */
 };
 
 /* --- Frames --- */
@@ -71,7 +70,7 @@ static void print_event(struct follower *follower, const json_t *event)
     buffer_close(&line);
 }
 
-/* A line for each resource that the revision changed. */
+/* Print one line for each resource that the revision changed. */
 static void print_revision(struct follower *follower, const json_t *revision)
 {
     struct buffer line = BUFFER_EMPTY;
@@ -110,7 +109,7 @@ static void print_news(struct follower *follower, struct slice data)
     json_decref(news);
 }
 
-/* The value of a field in a frame; false: it has none. */
+/* Find the line of @frame that starts with @name, and store its rest in @value. False if none. */
 static bool find_field(struct slice frame, const char *name, struct slice *value)
 {
     size_t size = strlen(name);
@@ -136,7 +135,7 @@ static void take_frame(struct follower *follower, struct slice frame)
     char number[24];
 
     if (!find_field(frame, "data: ", &data)) {
-        return; /* A comment, or when to return. */
+        return; /* An SSE comment or a "retry:" field. */
     }
     if (find_field(frame, "id: ", &id) && id.size < sizeof number) {
         memcpy(number, id.data, id.size);
@@ -158,7 +157,7 @@ static enum status take_bytes(void *data, const struct exchange_answer *answer, 
                               struct error *error)
 {
     struct follower *follower = data;
-    /* What came before has no empty line, but its last byte may begin one. */
+    /* Earlier bytes contain no frame separator ("\n\n"), but their last byte may start one. */
     size_t searched = follower->frames.size > 0 ? follower->frames.size - 1 : 0;
     struct slice rest;
     const uint8_t *end;
@@ -181,7 +180,7 @@ static enum status take_bytes(void *data, const struct exchange_answer *answer, 
     return follower->write_error == 0 ? STATUS_OK : STATUS_CANCELED;
 }
 
-/* --- Nodes --- */
+/* --- Connecting and failing over --- */
 
 static bool is_over(void *data)
 {
@@ -192,7 +191,8 @@ static bool is_over(void *data)
            now_ms > follower->heard_ms + SILENT_MS;
 }
 
-/* Nothing came from a node. When that is so with all of them, say why, and go on. */
+/* Count a failed attempt. When all endpoints have failed in a row, print the reason once; the
+ * caller keeps retrying. */
 static void note_silence(struct follower *follower, const char *node, enum status status,
                          const struct exchange_answer *answer, const struct error *error)
 {
@@ -211,7 +211,7 @@ static void note_silence(struct follower *follower, const char *node, enum statu
     buffer_close(&reason);
 }
 
-/* CLI_OK: another node may go on. */
+/* Follow the stream on @node until it ends. Returns CLI_OK if the next node should be tried. */
 static enum cli_exit follow_node(struct follower *follower, const struct address *node,
                                  const struct client_request *asked)
 {
@@ -239,7 +239,8 @@ static enum cli_exit follow_node(struct follower *follower, const struct address
     }
     buffer_append_string(&url, address_format_url(node, address));
     buffer_append_slice(&url, buffer_slice(&asked->path));
-    if (follower->last_id != 0) { /* A proxy may remove the header. */
+    /* Repeat the id in the query, because a proxy may strip the Last-Event-ID header. */
+    if (follower->last_id != 0) {
         buffer_append_format(&url, "%clastEventId=%s",
                              memchr(url.data, '?', url.size) == NULL ? '?' : '&', last_id);
     }
@@ -261,7 +262,7 @@ static enum cli_exit follow_node(struct follower *follower, const struct address
     return code;
 }
 
-/* Before the next attempt, or until the time is over. */
+/* Sleep before the next attempt, but not past the deadline. */
 static void pause_until_next(const struct follower *follower)
 {
     uint64_t now_ms = clock_ms();
@@ -322,8 +323,6 @@ static enum cli_exit run_watch(struct cli *cli)
     }
     return cli_follow(cli, &request, CLI_STREAM_CHANGES);
 }
-
-/* --- The commands --- */
 
 const struct cli_command cli_watch_commands[] = {
     {

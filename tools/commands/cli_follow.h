@@ -1,5 +1,5 @@
-/* Prints the frames of an event stream as they come, and continues on another node when it breaks.
- */
+/* Prints the frames of an event stream as they arrive, and resumes on another node if the stream
+ * breaks. */
 #ifndef HOLDFAST_TOOLS_CLI_FOLLOW_H
 #define HOLDFAST_TOOLS_CLI_FOLLOW_H
 
@@ -7,7 +7,8 @@
 
 enum cli_stream { CLI_STREAM_EVENTS, CLI_STREAM_CHANGES };
 
-/* Follow the stream of @request, which is closed, until --timeout or a lasting error. */
+/* Follow the stream of @request until an explicit --timeout expires, a node responds with 4xx,
+ * or writing to standard output fails. Closes @request. */
 enum cli_exit cli_follow(struct cli *cli, struct client_request *request, enum cli_stream stream);
 
 #endif

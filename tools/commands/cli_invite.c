@@ -1,5 +1,5 @@
-/* holdfast member invite: the commands that start a new node of an encrypted cluster. They are made
- * from the files of the member on this machine, so whoever runs it has to be able to read them. */
+/* holdfast member invite: prints the commands that start a new node of an encrypted cluster.
+ * They are generated from the local member's files, so the user must be able to read those. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,27 +15,27 @@
 #include "tools/client/node_socket.h"
 #include "tools/commands/cli_catalog.h"
 
-#define PEER_PORT 7081 /* As holdfastd --peer-address. */
+#define PEER_PORT 7081 /* Default port of holdfastd --peer-address. */
 #define VALID_S   3600
 #define ASK_MS    5000
-#define UNKNOWN   "ADDRESS" /* For people to replace. */
+#define UNKNOWN   "ADDRESS" /* Placeholder for the user to replace. */
 
 #define SAME_ARCHIVE "Give the new node the same archive-* settings as the other nodes."
 
 struct new_node {
     struct invitation invitation;
-    struct address api, peer; /* Without a host if they were not given. */
-    struct buffer members;    /* URLs with commas between them, and a NUL. */
+    struct address api, peer; /* The host is empty if the address was not given. */
+    struct buffer members;    /* Comma-separated member URLs, NUL-terminated. */
 };
 
-/* --- Where the new node asks to be added --- */
+/* --- Finding the members through which the new node joins --- */
 
 static void add_url(struct buffer *urls, const char *api_address)
 {
     buffer_append_format(urls, "%shttp://%s", urls->size == 0 ? "" : ",", api_address);
 }
 
-/* Members that are well, by the word of the node that runs here. */
+/* Append the URLs of the members that the local node reports as healthy. */
 static void ask_node(const char *directory, struct buffer *urls)
 {
     struct endpoints node = {.count = 0};
@@ -50,7 +50,7 @@ static void ask_node(const char *directory, struct buffer *urls)
 
     if (node_socket_find(directory, socket_path, &ignored) != STATUS_OK ||
         endpoints_add(&node, "localhost", &ignored) != STATUS_OK) {
-        return; /* There is another way. */
+        return; /* The caller falls back to the identity file. */
     }
     node.socket_path = socket_path;
     client = client_open(&node, ASK_MS);
@@ -72,10 +72,12 @@ static void ask_node(const char *directory, struct buffer *urls)
     client_close(client);
 }
 
-/* If it does not answer, its directory knows members from when it became one. */
+/* Collect the URLs to join through. If the local node reports none, fall back to the first
+ * member recorded in its identity file, which may be outdated. */
 static enum cli_exit find_members(struct cli *cli, struct buffer *urls)
 {
-    struct identity *identity = memory_new_zeroed(1, sizeof *identity); /* Large for a stack. */
+    /* Too large for the stack. */
+    struct identity *identity = memory_new_zeroed(1, sizeof *identity);
     const char *directory = cli_data_directory(cli);
     enum cli_exit code = CLI_OK;
 
@@ -96,9 +98,9 @@ static enum cli_exit find_members(struct cli *cli, struct buffer *urls)
     return code;
 }
 
-/* --- Its command --- */
+/* --- Printing the new node's start command --- */
 
-/* The new node's own address, if it was given; its port may be left out. */
+/* Parse the new node's address from @flag, if given. The port defaults to @port. */
 static enum cli_exit take_address(struct cli *cli, enum cli_flag flag, uint16_t port,
                                   struct address *address)
 {
@@ -108,11 +110,12 @@ static enum cli_exit take_address(struct cli *cli, enum cli_flag flag, uint16_t 
                                       &cli->error) == STATUS_OK) {
         return CLI_OK;
     }
-    (void)error_prefix(&cli->error, "--%s", cli_flags[flag].name); /* It is told by its text. */
+    /* Only the error's text is used. */
+    (void)error_prefix(&cli->error, "--%s", cli_flags[flag].name);
     return CLI_USAGE;
 }
 
-/* Its settings, as flags or as lines of a file. */
+/* Append one setting of the new node, as a configuration file line if @in_file, else as a flag. */
 static void append_setting(struct buffer *out, bool in_file, const char *name, const char *value)
 {
     if (in_file) {
@@ -144,7 +147,8 @@ static void append_settings(const struct new_node *node, bool in_file, struct bu
     explicit_bzero(text, sizeof text);
 }
 
-/* For a shell. An earlier invitation is removed, and settings that conflict are commented out. */
+/* Print shell commands that configure and restart holdfast.service. They remove any earlier
+ * invitation from the settings file and comment out conflicting settings. */
 static void print_for_service(struct cli *cli, const struct new_node *node, const char *rest)
 {
     buffer_append_format(&cli->out,
@@ -181,7 +185,8 @@ static void print(struct cli *cli, const struct new_node *node)
                          "start", (const char *)start.data);
         cli_print_json(cli, json);
         json_decref(json);
-    } else if (cli_is_service(cli_data_directory(cli))) { /* The new node most likely is one too. */
+    } else if (cli_is_service(cli_data_directory(cli))) {
+        /* This member runs as a service, so the new node probably will too. */
         print_for_service(cli, node, rest);
     } else {
         buffer_append_format(&cli->out,
@@ -235,8 +240,6 @@ static enum cli_exit run_member_invite(struct cli *cli)
     buffer_close(&node.members);
     return code;
 }
-
-/* --- The commands --- */
 
 const struct cli_command cli_invite_commands[] = {
     {

@@ -1,4 +1,4 @@
-/* holdfast issuer: what is known of those who vouch for an app's users, and their keys. */
+/* holdfast issuer: manages the JWT issuers that authenticate an app's users, and their keys. */
 #include <string.h>
 
 #include "api/keys/jwt_keys.h"
@@ -19,7 +19,8 @@ static void append_audience(json_t *list, struct slice text)
     }
 }
 
-/* An audience may contain blanks. A single one is sent as a string, which all versions accept. */
+/* Split the --audience values at commas only, since an audience may contain spaces. A single
+ * audience is sent as a string, which all server versions accept. */
 static json_t *make_audience(const struct cli_texts *given)
 {
     json_t *list = json_array();
@@ -36,7 +37,7 @@ static json_t *make_audience(const struct cli_texts *given)
     return audience;
 }
 
-/* Add what the flags and the rights behind the name say; only that. */
+/* Add the fields given as flags and the rights given as operands. Other fields are left unset. */
 static enum cli_exit add_fields(struct cli *cli, json_t *document)
 {
     static const struct {
@@ -70,7 +71,8 @@ static enum cli_exit add_fields(struct cli *cli, json_t *document)
                                           : CLI_OK;
 }
 
-/* Add the keys that --keys leads to. The caller closes @keys, which starts zeroed. */
+/* Load the keys named by --keys into @keys and add them to @document. @keys must start zeroed;
+ * the caller closes it. */
 static enum cli_exit add_keys(struct cli *cli, json_t *document, struct issuer_keys *keys)
 {
     const char *from = cli->options->values[CLI_KEYS];
@@ -86,7 +88,7 @@ static enum cli_exit add_keys(struct cli *cli, json_t *document, struct issuer_k
     return code;
 }
 
-/* Were @keys found through the configuration of the issuer in @entry, if through any? */
+/* If @keys were found through an OpenID configuration, check that it belongs to @entry's issuer. */
 static enum cli_exit check_source(struct cli *cli, const struct issuer_keys *keys,
                                   const json_t *entry)
 {
@@ -97,7 +99,8 @@ static enum cli_exit check_source(struct cli *cli, const struct issuer_keys *key
                                                json_string_value(json_object_get(entry, "issuer")));
 }
 
-/* Let the nodes refresh @keys, if these came from a URL and the cluster can store it. */
+/* If @keys came from a URL, store it so that the nodes can refresh them. This requires
+ * FEATURE_LEVEL_KEYS_URL. */
 static enum cli_exit add_keys_url(struct cli *cli, json_t *document, const struct issuer_keys *keys)
 {
     unsigned level = 0;
@@ -120,9 +123,10 @@ static enum cli_exit add_keys_url(struct cli *cli, json_t *document, const struc
     return CLI_OK;
 }
 
-/* --- create --- */
+/* --- issuer create --- */
 
-/* A configuration also gives the issuer's name, if @document lacks it. */
+/* Add the keys of a new issuer. If @document has no "issuer", take it from the OpenID
+ * configuration. */
 static enum cli_exit add_first_keys(struct cli *cli, json_t *document)
 {
     struct issuer_keys keys = {0};
@@ -193,10 +197,10 @@ static enum cli_exit run_issuer_create(struct cli *cli)
     return code;
 }
 
-/* --- set --- */
+/* --- issuer set --- */
 
-/* Take the keys out of @change, if the cluster has them: then nothing is written. What it has comes
- * as *@stored. */
+/* Fetch the stored issuer into *@stored. If it already has the same keys and keys URL, remove
+ * them from @change, to avoid a needless write. */
 static enum cli_exit drop_known_keys(struct cli *cli, json_t *change, json_t **stored)
 {
     struct client_request request = cli_resource_request(cli, "GET");
@@ -206,7 +210,7 @@ static enum cli_exit drop_known_keys(struct cli *cli, json_t *change, json_t **s
         strcmp(cli_text_of(*stored, "keys_url"), cli_text_of(change, "keys_url")) == 0 &&
         jwt_keys_are_same(json_object_get(*stored, "keys"), json_object_get(change, "keys"))) {
         CHECK(json_object_del(change, "keys") == 0);
-        (void)json_object_del(change, "keys_url"); /* It may have none. */
+        (void)json_object_del(change, "keys_url"); /* The member may be absent. */
     }
     return code;
 }
@@ -227,7 +231,8 @@ static enum cli_exit send_change(struct cli *cli, json_t *change)
     return code;
 }
 
-/* Takes @stored. cron sends a mail for each line that a command prints. */
+/* Report that nothing changed, but only on a terminal or with -o json, because cron mails any
+ * output. Releases @stored. */
 static void print_unchanged(struct cli *cli, json_t *stored)
 {
     if (cli->is_terminal || cli->options->as_json) {
@@ -279,9 +284,9 @@ static enum cli_exit run_issuer_set(struct cli *cli)
     return code;
 }
 
-/* --- show, list --- */
+/* --- issuer show, issuer list --- */
 
-/* For people: which keys there are, instead of their numbers. */
+/* For human-readable output, replace the key material in @issuer by each key's type and id. */
 static void name_keys(json_t *issuer)
 {
     json_t *set = json_object_get(issuer, "keys");
@@ -297,7 +302,8 @@ static void name_keys(json_t *issuer)
         buffer_append_format(&text, "%s%s%s%s", i == 0 ? "" : ", ", type == NULL ? "?" : type,
                              id == NULL ? "" : " ", id == NULL ? "" : id);
     }
-    buffer_append_byte(&text, 0); /* The list may be empty, and jansson refuses NULL. */
+    /* Append a NUL, so that text.data is not NULL for an empty list: jansson rejects NULL. */
+    buffer_append_byte(&text, 0);
     CHECK(json_object_set_new(issuer, "keys", json_string_nocheck((const char *)text.data)) == 0);
     buffer_close(&text);
 }
@@ -340,8 +346,6 @@ static enum cli_exit run_issuer_list(struct cli *cli)
 {
     return cli_resource_list(cli, NULL, print_issuers);
 }
-
-/* --- The commands --- */
 
 const struct cli_command cli_issuer_commands[] = {
     {

@@ -4,7 +4,7 @@
 #include "tools/commands/cli_catalog.h"
 #include "tools/commands/cli_resource.h"
 
-/* What the flags say of the namespace; only that. */
+/* Build a namespace document with only the metadata and quotas given as flags. */
 static enum cli_exit make_document(struct cli *cli, json_t **document)
 {
     static const struct {
@@ -111,7 +111,7 @@ static enum cli_exit run_namespace_get(struct cli *cli)
     if (code != CLI_OK) {
         return code;
     }
-    if (has_mode(document, "importing")) { /* It has no statistics yet. */
+    if (has_mode(document, "importing")) { /* No statistics exist until the import ends. */
         cli_resource_print(cli, document);
         return CLI_OK;
     }
@@ -126,7 +126,7 @@ static enum cli_exit run_namespace_get(struct cli *cli)
     if (cli->options->as_json) {
         (void)json_object_set(document, "stats", stats);
     } else {
-        (void)json_object_update(document, stats); /* Each count in a row of its own. */
+        (void)json_object_update(document, stats); /* Flatten: one table row per statistic. */
     }
     json_decref(stats);
     cli_resource_print(cli, document);
@@ -157,7 +157,7 @@ static void add_row_with_mode(struct table *table, const json_t *row)
     add_details(table, row);
 }
 
-/* The column MODE is shown only if a namespace is not open. */
+/* Show the MODE column only if at least one namespace is not open. */
 static void print_namespaces(struct cli *cli, const json_t *page)
 {
     static const char *const names[] = {"NAME", "REVISION", "CREATED", "METADATA", NULL};
@@ -174,7 +174,7 @@ static void print_namespaces(struct cli *cli, const json_t *page)
     cli_resource_print_page(cli, page, names, add_row);
 }
 
-/* "1.5 MiB", or "1.5 MiB of 2.0 MiB (75 %)". @quota 0: there is none. */
+/* Add a usage cell: "1.5 MiB of 2.0 MiB (75 %)", or just "1.5 MiB" if @quota is 0 (unlimited). */
 static void add_use(struct table *table, json_int_t used, json_int_t quota,
                     void (*append)(struct buffer *, uint64_t))
 {
@@ -231,8 +231,6 @@ static enum cli_exit run_namespace_list(struct cli *cli)
     cli_add_query(&request, "sort", cli->options->values[CLI_SORT]);
     return cli_show_list(cli, &request, NULL, print_sizes);
 }
-
-/* --- The commands --- */
 
 const struct cli_command cli_namespace_commands[] = {
     {

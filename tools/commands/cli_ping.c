@@ -1,5 +1,5 @@
-/* holdfast ping, and holdfast status --all: what each node says for itself. Every node is asked
- * once, and on its own: others must not answer for it. */
+/* holdfast ping and holdfast status --all: report each node's own view of its health. Requests
+ * are neither retried nor failed over, so that no node responds in place of another. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,15 +13,16 @@
 #define AGAIN_MS 200
 
 struct probe {
-    enum cli_exit code; /* CLI_OK: it answered well. */
+    enum cli_exit code; /* CLI_OK for a 2xx response. */
     struct error error;
     double ms;
-    json_t *answer; /* NULL: none, or no JSON. */
+    json_t *answer; /* Parsed body; NULL if the request failed or the body is not JSON. */
 };
 
-/* --- One question to one node --- */
+/* --- Probing one node --- */
 
-/* @n_left nodes are still to be asked, with this one. */
+/* GET @path from @node, once. The remaining time is split among the @n_left nodes still to be
+ * probed, including this one. */
 static struct probe ask(const struct cli *cli, const struct address *node, size_t n_left,
                         const char *path)
 {
@@ -50,7 +51,7 @@ static struct probe ask(const struct cli *cli, const struct address *node, size_
     return probe;
 }
 
-/* Ask all that @round asks, once or until all is well. */
+/* Run @round once or, with --wait, repeat it until no node is unavailable or the time is up. */
 static enum cli_exit repeat(struct cli *cli, enum cli_exit (*round)(struct cli *cli))
 {
     size_t start = cli->out.size;
@@ -122,15 +123,16 @@ static enum cli_exit run_ping(struct cli *cli)
 
 /* --- status --all --- */
 
-/* The nodes that are asked: the endpoints, and the members that these name. */
+/* The nodes to probe: the given endpoints, plus the members that their responses list. */
 struct roll {
     struct endpoints endpoints;
-    const char *names[ENDPOINTS_MAX]; /* As an earlier node called them; NULL: not known. */
-    json_t *answers[ENDPOINTS_MAX];   /* Keep the names. */
+    const char *names[ENDPOINTS_MAX]; /* Name as listed by an earlier node; NULL if unknown. */
+    json_t *answers[ENDPOINTS_MAX];   /* Responses; they own the strings in @names. */
     size_t n_failed;
 };
 
-/* @is_secure: they are asked as who named them. */
+/* Add the members listed in @cluster to @roll. If @is_secure (the list came over HTTPS), contact
+ * them over HTTPS too. */
 static void add_members(struct roll *roll, const json_t *cluster, bool is_secure)
 {
     size_t i;
@@ -141,7 +143,7 @@ static void add_members(struct roll *roll, const json_t *cluster, bool is_secure
         const char *address = json_string_value(json_object_get(member, "api_address"));
         size_t before = roll->endpoints.count;
 
-        /* What cannot be an endpoint, or is one too many, is left out. */
+        /* Skip addresses that are invalid, are duplicates, or exceed ENDPOINTS_MAX. */
         if (address != NULL && before < ENDPOINTS_MAX &&
             endpoints_add(&roll->endpoints, address, NULL) == STATUS_OK &&
             roll->endpoints.count > before) {
@@ -153,7 +155,8 @@ static void add_members(struct roll *roll, const json_t *cluster, bool is_secure
     }
 }
 
-/* One node may be reached by several addresses. */
+/* True if one of the first @n responses came from the node @name, which may have several
+ * addresses. */
 static bool was_asked(const struct roll *roll, size_t n, const char *name)
 {
     for (size_t i = 0; i < n; i++) {
@@ -232,7 +235,8 @@ static enum cli_exit ask_all(struct cli *cli)
 {
     static const char *const heading[] = {"ADDRESS",  "NODE",     "LEADER", "TERM",
                                           "REVISION", "EXECUTED", "STATE",  NULL};
-    struct roll *roll = memory_new_zeroed(1, sizeof *roll); /* Large for a stack. */
+    /* Too large for the stack. */
+    struct roll *roll = memory_new_zeroed(1, sizeof *roll);
     struct buffer warnings = BUFFER_EMPTY;
     json_t *list = json_array();
     json_t *json = json_pack("{s:o}", "nodes", list);
@@ -242,7 +246,7 @@ static enum cli_exit ask_all(struct cli *cli)
 
     roll->endpoints = cli->options->endpoints;
     table_init(&table, heading);
-    for (size_t i = 0; i < roll->endpoints.count; i++) { /* It grows meanwhile. */
+    for (size_t i = 0; i < roll->endpoints.count; i++) { /* ask_node() may add endpoints. */
         ask_node(cli, roll, i, &table, &warnings, list);
     }
     if (cli->options->as_json) {
@@ -270,8 +274,6 @@ enum cli_exit run_status_all(struct cli *cli)
 {
     return repeat(cli, ask_all);
 }
-
-/* --- The commands --- */
 
 const struct cli_command cli_ping_commands[] = {
     {

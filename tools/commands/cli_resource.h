@@ -1,6 +1,7 @@
-/* What the commands on namespaces, tokens and issuers share.
+/* Shared by the namespace, token and issuer commands.
  *
- * Each of these has a name and lives at /v1/KINDs/NAME, where KIND is the group of the command. */
+ * Each of these resources has a name and lives at /v1/KINDs/NAME, where KIND is the command's
+ * group. */
 #ifndef HOLDFAST_TOOLS_CLI_RESOURCE_H
 #define HOLDFAST_TOOLS_CLI_RESOURCE_H
 
@@ -9,22 +10,23 @@
 /* A request for the resource that the first operand names. */
 struct client_request cli_resource_request(const struct cli *cli, const char *method);
 
-/* Print @document as JSON, or its members in rows. Takes it. */
+/* Print @document as JSON, or as one row per member. Releases @document. */
 void cli_resource_print(struct cli *cli, json_t *document);
 
-/* GET the resource, with the flags of reads. The caller releases *@document. */
+/* GET the resource, honoring --stale and --min-revision. The caller releases *@document. */
 enum cli_exit cli_resource_get(struct cli *cli, json_t **document);
 
-/* List all resources of the kind; @print makes the table of a page. @order: without --order; NULL:
- * as the server likes. */
+/* List the resources of this kind; @print prints a page as a table. @order is the default for
+ * --order, or NULL for the server's default. */
 enum cli_exit cli_resource_list(struct cli *cli, const char *order,
                                 void (*print)(struct cli *cli, const json_t *page));
 
-/* For such a @print: @add_row adds a cell for each of @headings, which end with NULL. */
+/* Helper for the @print callback of cli_resource_list(). @headings is NULL-terminated, and
+ * @add_row must add one cell per heading. */
 void cli_resource_print_page(struct cli *cli, const json_t *page, const char *const *headings,
                              void (*add_row)(struct table *table, const json_t *row));
 
-/* The command that deletes the resource. */
+/* Run the "delete" command for the resource that the first operand names. */
 enum cli_exit cli_resource_delete(struct cli *cli);
 
 #endif

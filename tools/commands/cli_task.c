@@ -1,4 +1,4 @@
-/* holdfast task and schedule: what operators and scripts need of them. */
+/* holdfast task and holdfast schedule: the operations that operators and scripts need. */
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -10,10 +10,10 @@
 #include "tools/cli/cli_run.h"
 #include "tools/commands/cli_catalog.h"
 
-#define MOST_WAIT_MS 2000u /* The client tries another node after 3 s of silence. */
-#define ANSWER_MS    500u  /* For the way of a request and its answer. */
+#define MOST_WAIT_MS 2000u /* Longest long poll; the client fails over after 3 s of silence. */
+#define ANSWER_MS    500u  /* Time reserved for the round trip of a request. */
 
-/* --- Tables --- */
+/* --- Table output --- */
 
 static void print_schedule_warnings(struct cli *cli, const json_t *row)
 {
@@ -76,7 +76,8 @@ static void print_schedule_page(struct cli *cli, const json_t *page)
 
 /* --- Tasks --- */
 
-/* NULL if @text is not what @expected describes. The server checks the limits. */
+/* Parse @text as a value of type @form. Returns NULL if it is invalid; *@expected describes the
+ * valid syntax. The server checks the limits. */
 static json_t *parse_value(enum task_form form, const char *text, const char **expected)
 {
     uint64_t number = 0;
@@ -95,7 +96,7 @@ static json_t *parse_value(enum task_form form, const char *text, const char **e
     return status == STATUS_OK && number <= INT64_MAX ? json_integer((json_int_t)number) : NULL;
 }
 
-/* @text is a value of --set. */
+/* Apply one --set argument, @text (FIELD=VALUE), to @task. */
 static enum cli_exit set_field(struct cli *cli, const char *text, json_t *task)
 {
     const struct task_field *field = task_fields;
@@ -123,7 +124,7 @@ static enum cli_exit set_field(struct cli *cli, const char *text, json_t *task)
                : cli_fail(cli, CLI_USAGE, "--set: %s must be %s", field->name, expected);
 }
 
-/* The fields of a task for the agent @agent, with @payload unless it is NULL. */
+/* Build a task for @agent from the flags. @payload may be NULL. */
 static enum cli_exit make_task(struct cli *cli, const char *agent, const char *payload,
                                json_t **task)
 {
@@ -195,7 +196,7 @@ static bool has_ended(const json_t *task)
     return status == NULL || (strcmp(status, "queued") != 0 && strcmp(status, "running") != 0);
 }
 
-/* How long the next answer may wait, so that it comes before @end_ms. */
+/* The wait_ms for the next long poll, chosen so that the response arrives before @end_ms. */
 static uint64_t next_wait_ms(uint64_t end_ms)
 {
     uint64_t now_ms = clock_ms();
@@ -204,7 +205,7 @@ static uint64_t next_wait_ms(uint64_t end_ms)
     return left_ms > MOST_WAIT_MS ? MOST_WAIT_MS : left_ms;
 }
 
-/* With --wait, ask again until the task has ended. */
+/* GET the task. With --wait, long-poll until it has finished. */
 static enum cli_exit fetch_task(struct cli *cli, json_t **task, struct buffer *bytes)
 {
     bool waits = cli_given(cli->options, CLI_WAIT);
@@ -316,7 +317,9 @@ static void explain_retry_now(const json_t *task)
     }
 }
 
-/* The API answers with the row also if the step does not apply. @explain gets the row before it. */
+/* POST the action @step ("/cancel" or "/retry") and print the task. The API returns the task
+ * even if the action had no effect, so @explain gets the task's previous state to warn about
+ * that. */
 static enum cli_exit take_step(struct cli *cli, const char *step,
                                void (*explain)(const json_t *task))
 {
@@ -421,7 +424,7 @@ static enum cli_exit run_schedule_delete(struct cli *cli)
     return cli_delete(cli, &request);
 }
 
-/* --- The commands --- */
+/* --- Argument checks and command tables --- */
 
 static enum status check_task_create(const struct cli_options *options, struct error *error)
 {

@@ -1,5 +1,5 @@
-/* holdfast tls: the cluster's keys, as files. No node is asked: those that run read the file again
- * by themselves. */
+/* holdfast tls: manages the cluster's key file. No node is contacted: running nodes reload the
+ * file by themselves. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +11,7 @@
 #include "tools/cli/cli_run.h"
 #include "tools/commands/cli_catalog.h"
 
-/* As a shell takes it. */
+/* Print @path, quoted for a shell, followed by @text. */
 static void say(struct cli *cli, const char *path, const char *text)
 {
     struct buffer word = BUFFER_EMPTY;
@@ -45,7 +45,8 @@ enum cli_exit cli_read_authority(struct cli *cli, const char *path, struct autho
     if (!is_given && (status == STATUS_NOT_FOUND || status == STATUS_PERMISSION)) {
         struct error cause = cli->error;
 
-        (void)cli_fail(cli, CLI_FAILURE, "%s; %s", cause.text, /* The status follows below. */
+        /* Only sets the message; the exit status is chosen below. */
+        (void)cli_fail(cli, CLI_FAILURE, "%s; %s", cause.text,
                        status == STATUS_PERMISSION
                            ? "run this with sudo or as the node's user"
                            : "specify a member's data directory with -e. A cluster without this "
@@ -61,7 +62,7 @@ static enum cli_exit store(struct cli *cli, const char *path, const struct autho
     return authority_file_store(path, authority, &cli->error) == STATUS_OK ? CLI_OK : CLI_FAILURE;
 }
 
-/* --- new --- */
+/* --- tls new --- */
 
 static enum cli_exit run_tls_new(struct cli *cli)
 {
@@ -95,7 +96,7 @@ static enum cli_exit run_tls_new(struct cli *cli)
     return code;
 }
 
-/* --- ca --- */
+/* --- tls ca --- */
 
 static enum cli_exit run_tls_ca(struct cli *cli)
 {
@@ -110,9 +111,9 @@ static enum cli_exit run_tls_ca(struct cli *cli)
     return code;
 }
 
-/* --- rotate --- */
+/* --- tls rotate --- */
 
-/* What was there is still accepted, and still signs. */
+/* Add a second key. The old key is still accepted and still used for signing. */
 static enum cli_exit begin_rotation(struct cli *cli, const char *path,
                                     const struct authority *authority)
 {
@@ -169,7 +170,7 @@ static enum cli_exit finish_rotation(struct cli *cli, const char *path,
 static enum cli_exit run_tls_rotate(struct cli *cli)
 {
     const char *given = cli->options->operands[0];
-    char *path = realpath(given, NULL); /* A link stays one. */
+    char *path = realpath(given, NULL); /* Update a symlink's target, not the link itself. */
     struct authority *authority;
     enum cli_exit code;
 
@@ -185,8 +186,6 @@ static enum cli_exit run_tls_rotate(struct cli *cli)
     free(path);
     return code;
 }
-
-/* --- The commands --- */
 
 const struct cli_command cli_tls_commands[] = {
     {

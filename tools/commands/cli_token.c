@@ -1,4 +1,4 @@
-/* holdfast token: secrets are made here, and only their hashes leave this machine. */
+/* holdfast token: secrets are generated locally, and only their hashes are sent to the cluster. */
 #include <openssl/sha.h>
 #include <stdio.h>
 #include <string.h>
@@ -26,17 +26,18 @@ static void make_secret(struct secret *secret)
     CHECK(getrandom(random, sizeof random, 0) == sizeof random);
     memcpy(secret->token, TOKEN_PREFIX, sizeof TOKEN_PREFIX);
     hex_text(random, sizeof random, secret->token + strlen(TOKEN_PREFIX));
-    (void)SHA256((const uint8_t *)secret->token, strlen(secret->token), hash); /* Gives @hash. */
+    /* The return value is just @hash. */
+    (void)SHA256((const uint8_t *)secret->token, strlen(secret->token), hash);
     hex_text(hash, sizeof hash, secret->sha256);
 }
 
-/* Add the rights in the operands behind the name. */
+/* Add the rights given in the operands after the token's name. */
 static void add_rights(const struct cli *cli, json_t *document)
 {
     CHECK(json_object_set_new(document, "rights", cli_access_rights(cli)) == 0);
 }
 
-/* Takes @document. */
+/* Print the new token, or with -o json @document including it. Releases @document. */
 static void print_secret(struct cli *cli, const struct secret *secret, json_t *document)
 {
     if (cli->options->as_json) {
@@ -51,7 +52,7 @@ static void print_secret(struct cli *cli, const struct secret *secret, json_t *d
     }
 }
 
-/* --- create --- */
+/* --- token create --- */
 
 static enum cli_exit run_token_create(struct cli *cli)
 {
@@ -90,11 +91,12 @@ static enum cli_exit run_token_create(struct cli *cli)
     return code;
 }
 
-/* --- set --- */
+/* --- token set --- */
 
 static enum cli_exit run_token_set(struct cli *cli)
 {
-    /* In clusters that were always open, there is no such entry yet. */
+    /* Use PUT for "anonymous": the entry does not exist in a cluster that has always allowed
+     * requests without a token. */
     bool is_anonymous = strcmp(cli->options->operands[0], ANONYMOUS) == 0;
     struct client_request request = cli_resource_request(cli, is_anonymous ? "PUT" : "PATCH");
     json_t *document = json_object();
@@ -111,10 +113,10 @@ static enum cli_exit run_token_set(struct cli *cli)
     return code;
 }
 
-/* --- rotate --- */
+/* --- token rotate --- */
 
-/* Replace the hashes of @token, if nobody else has changed it, and give it as it is then. Takes
- * @hashes. */
+/* Replace the hashes of *@token, provided that its revision is unchanged, and set *@token to the
+ * updated document. Takes ownership of @hashes. */
 static enum cli_exit put_hashes(struct cli *cli, json_t **token, json_t *hashes)
 {
     struct client_request request = cli_resource_request(cli, "PATCH");
@@ -158,7 +160,7 @@ static enum cli_exit begin_rotation(struct cli *cli, json_t *token)
     return code;
 }
 
-/* Keep the new secret, or with --undo the old one. */
+/* End the rotation: keep only the new secret or, with --undo, only the old one. */
 static enum cli_exit end_rotation(struct cli *cli, json_t *token, bool is_undone)
 {
     const char *name = cli->options->operands[0];
@@ -205,7 +207,7 @@ static enum cli_exit run_token_rotate(struct cli *cli)
                                     : begin_rotation(cli, token);
 }
 
-/* --- show, list --- */
+/* --- token show, token list --- */
 
 static enum cli_exit run_token_show(struct cli *cli)
 {
@@ -242,8 +244,6 @@ static enum cli_exit run_token_list(struct cli *cli)
 {
     return cli_resource_list(cli, NULL, print_tokens);
 }
-
-/* --- The commands --- */
 
 const struct cli_command cli_token_commands[] = {
     {

@@ -1,4 +1,4 @@
-/* holdfast user delete, erasure. */
+/* holdfast user delete and holdfast user erasure: erase a user's data, and show the progress. */
 #include <string.h>
 
 #include "base/os/clock.h"
@@ -18,17 +18,17 @@ static enum cli_exit print_erasure(struct cli *cli, json_t *erasure)
     return CLI_OK;
 }
 
-/* Adds to the error how to continue waiting. */
+/* Prefix cli->error with the command that resumes waiting for the erasure @id. */
 static enum cli_exit stop_waiting(struct cli *cli, const char *id)
 {
     (void)error_prefix(&cli->error,
                        "stopped waiting for the erasure (to continue, run \"holdfast user erasure "
                        "%s -n %s --wait\")",
-                       id, cli->options->ns); /* Only the text is used. */
+                       id, cli->options->ns); /* Only the error's text is used. */
     return CLI_UNAVAILABLE;
 }
 
-/* With --wait, ask until it is done. */
+/* Print the erasure @id. With --wait, first poll until it has finished. */
 static enum cli_exit show_erasure(struct cli *cli, const char *id)
 {
     bool waits = cli_given(cli->options, CLI_WAIT);
@@ -76,8 +76,6 @@ static enum cli_exit run_user_delete(struct cli *cli)
     json_decref(erasure);
     return code;
 }
-
-/* --- The commands --- */
 
 const struct cli_command cli_user_commands[] = {
     {

@@ -7,7 +7,9 @@
 #include "api/keys/key_fetch.h"
 #include "storage/json/outline.h"
 
-#define WAITS 3u /* For a configuration, for the keys, and for the cluster. */
+/* The timeout is split among three requests: for the OpenID configuration, for the keys, and to
+ * the cluster. */
+#define WAITS 3u
 
 static bool begins_with(const char *text, const char *start)
 {
@@ -49,8 +51,8 @@ static enum cli_exit read_text(struct cli *cli, const char *from, struct buffer 
     return code;
 }
 
-/* The configuration of an issuer (OpenID Connect Discovery 1.0, 3), or NULL if @text is something
- * else. */
+/* Parse @text as an OpenID configuration (OpenID Connect Discovery 1.0, section 3). Returns NULL
+ * if it is something else. */
 static json_t *read_configuration(struct slice text)
 {
     json_t *document;

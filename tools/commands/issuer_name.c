@@ -3,7 +3,8 @@
 #include <string.h>
 #include <strings.h>
 
-#define TENANT     "{tenantid}" /* In the configurations of Microsoft Entra for all tenants. */
+/* Placeholder in the issuer name of Microsoft Entra's multi-tenant configurations. */
+#define TENANT     "{tenantid}"
 #define WELL_KNOWN "/.well-known/"
 
 enum cli_exit issuer_name_check(struct cli *cli, const char *name)
@@ -17,7 +18,7 @@ enum cli_exit issuer_name_check(struct cli *cli, const char *name)
                     name);
 }
 
-/* Is @meant the same as @named, or @named with a tenant filled in? */
+/* True if @meant equals @named, or equals @named with the tenant placeholder filled in. */
 static bool is_instance(const char *named, const char *meant)
 {
     const char *tenant = strcasestr(named, TENANT);
@@ -38,7 +39,7 @@ static struct slice without_slashes(struct slice url)
     return url;
 }
 
-/* Scheme, host and port. */
+/* Length of the origin (scheme, host and port) of @url; 0 if it is not a URL. */
 static size_t origin_size(const char *url)
 {
     const char *host = strstr(url, "://");
@@ -46,8 +47,8 @@ static size_t origin_size(const char *url)
     return host == NULL ? 0 : (size_t)(host + 3 - url) + strcspn(host + 3, "/?#");
 }
 
-/* The URL is the issuer's name with /.well-known/NAME after its path, or before it (RFC 8414). Of
- * any other URL, only the server can be compared. */
+/* True if @url is the issuer @named with /.well-known/NAME inserted after or before its path
+ * (RFC 8414). If @url has no /.well-known/, only the origins are compared. */
 static bool is_published_at(const char *named, const char *url)
 {
     const char *mark = strstr(url, WELL_KNOWN);

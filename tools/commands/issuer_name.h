@@ -1,15 +1,16 @@
-/* Does an OpenID configuration belong to the issuer that the operator means? Otherwise the keys of
- * one issuer would vouch for the users of another (OpenID Connect Discovery 1.0, 4.3). */
+/* Checks that an OpenID configuration belongs to the intended issuer. Otherwise one issuer's
+ * keys could authenticate another issuer's users (OpenID Connect Discovery 1.0, section 4.3). */
 #ifndef HOLDFAST_TOOLS_ISSUER_NAME_H
 #define HOLDFAST_TOOLS_ISSUER_NAME_H
 
 #include "tools/cli/cli_run.h"
 
-/* CLI_USAGE: @name is a template for many issuers, which no token has as its "iss". */
+/* Returns CLI_USAGE if @name is a multi-tenant template, which never matches a token's "iss". */
 enum cli_exit issuer_name_check(struct cli *cli, const char *name);
 
-/* The configuration that was read @from a URL or a file names the issuer @named. That must be the
- * one that is @meant, or if that is NULL, the one that the URL belongs to. Else CLI_FAILURE. */
+/* Check the issuer @named in the configuration that was read from @from, a URL or a file. @named
+ * must match @meant or, if @meant is NULL and @from is a URL, must be the issuer that publishes at
+ * that URL. Returns CLI_FAILURE otherwise. */
 enum cli_exit issuer_name_compare(struct cli *cli, const char *named, const char *from,
                                   const char *meant);
 
