@@ -1,6 +1,7 @@
-/* holdfast namespace export: one namespace into a file or a stream, verified by its end line.
+/* holdfast namespace export: writes one namespace to a file or a stream, and verifies the checksum
+ * in the export's end line.
  *
- * Only the end line is parsed, so that a node of a later version can be exported. */
+ * Record lines are not parsed, so that exporting from a newer node works. */
 #include <inttypes.h>
 
 #include "base/os/files.h"
@@ -92,7 +93,7 @@ static enum status verify(void *data, struct error *error)
     return status == STATUS_OK ? STATUS_OK : refuse(saving, error);
 }
 
-/* --- The command --- */
+/* --- Running the command and printing its result --- */
 
 static void append_json(const struct cli *cli, const struct saving *saving, struct buffer *out)
 {

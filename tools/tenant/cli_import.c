@@ -16,7 +16,9 @@ static enum cli_exit check_target(struct importer *importer, struct import_targe
                      &importer->mode);
 }
 
-/* For an import under another name than that of the exported namespace @ns. */
+/* Checks for importing an export of the namespace @ns under another name: fail if the file may
+ * hold data of users since erased from @ns, and warn that its tasks and schedules would run
+ * twice. */
 static enum cli_exit check_copy(const struct importer *importer, const struct export_file *file,
                                 const char *ns)
 {
@@ -69,7 +71,8 @@ static enum cli_exit import_file(struct cli *cli, struct export_file *file)
     }
     status = export_file_check(file, cli_given(cli->options, CLI_EDITED), &cli->error);
     code = status == STATUS_OK ? check_source(&importer, file) : cli_archive_exit(status);
-    if (code == CLI_OK) { /* Again, because checking a large file takes long. */
+    /* Check the target again, because validating a large file takes a long time. */
+    if (code == CLI_OK) {
         code = check_target(&importer, &replaced);
     }
     if (code == CLI_OK && replaced.exists) {

@@ -1,4 +1,5 @@
-/* holdfast namespace restore. */
+/* holdfast namespace restore: restores a namespace, or selected sessions and items, from an
+ * archive, a snapshot or an export. */
 #include <inttypes.h>
 #include <unistd.h>
 
@@ -16,7 +17,7 @@ static bool is_partial(const struct cli_options *options)
     return cli_given(options, CLI_SESSION) || cli_given(options, CLI_ITEMS);
 }
 
-/* Print what has collected: more follows while the command runs, and it may still fail. */
+/* Write cli->out now, because the command prints more directly as it runs and may still fail. */
 static enum cli_exit flush_output(struct cli *cli)
 {
     const enum status status =
@@ -43,7 +44,7 @@ static enum cli_exit print_source(struct cli *cli, const struct export_header *h
     return flush_output(cli);
 }
 
-/* What the namespace has now, which a replacement deletes. */
+/* Print the counts of the namespace's current contents, which --replace deletes. */
 static enum cli_exit append_present(struct cli *cli, const char *ns)
 {
     struct client_request request = importer_request(cli, "GET", ns, "/stats");
@@ -131,7 +132,7 @@ static enum cli_exit restore_file(struct cli *cli, const char *ns, struct export
                : code;
 }
 
-/* Fail before the source is read, which can take hours. */
+/* Check the target namespace first, to fail early: reading the source can take hours. */
 static enum cli_exit check_target(struct cli *cli, const char *ns)
 {
     struct import_target target;

@@ -10,7 +10,7 @@
 
 #define EDITED_ADVICE "if you edited it, or another program wrote it, add --edited"
 
-/* The tag of a name has the number of its line and its kind. */
+/* A name's tag in the name_set is (line number << KIND_BITS) | record kind. */
 #define KIND_BITS 8u
 
 __attribute__((format(printf, 4, 5))) static enum status
@@ -20,7 +20,7 @@ refuse(struct error *error, uint64_t number, const char *field, const char *form
     va_list args;
 
     va_start(args, format);
-    (void)vsnprintf(detail, sizeof detail, format, args); /* Cut if too long. */
+    (void)vsnprintf(detail, sizeof detail, format, args); /* Truncation is acceptable. */
     va_end(args);
     return error_set(error, STATUS_INVALID, "line %" PRIu64 "%s%s%s: %s", number,
                      field[0] == '\0' ? "" : ", field \"", field, field[0] == '\0' ? "" : "\"",
@@ -32,7 +32,8 @@ static bool contains(struct slice text, const char *part)
     return memmem(text.data, text.size, part, strlen(part)) != NULL;
 }
 
-/* The usual reasons why a file from another program is not JSON Lines. Empty if none fits. */
+/* A hint at the usual reasons why another program's file is not valid JSON Lines; "" if none
+ * applies. */
 static const char *likely_cause(const struct export_text *text, const char *field)
 {
     static const char doubled[] = "; if PostgreSQL's COPY wrote the file, it doubled the "
@@ -73,7 +74,7 @@ enum status export_check_parse(struct export_parser *parser, const struct export
                   likely_cause(text, refusal.field));
 }
 
-/* --- Names --- */
+/* --- Duplicate names --- */
 
 static enum status refuse_twice(const struct export_check *check, struct error *error)
 {
@@ -86,10 +87,10 @@ static enum status refuse_twice(const struct export_check *check, struct error *
                   tags[0] >> KIND_BITS);
 }
 
-/* Append what no other record may have. False: it has nothing of the kind. */
+/* Append the key that must be unique among all records. Returns false if @record has none. */
 static bool append_name(const struct import_record *record, struct buffer *name)
 {
-    /* A session cannot both exist and be deleted. */
+    /* Deleted sessions share the key space of sessions: an id cannot be both live and deleted. */
     buffer_append_byte(
         name, (uint8_t)(record->kind == IMPORT_DELETED_SESSION ? IMPORT_SESSION : record->kind));
     switch (record->kind) {
@@ -117,7 +118,8 @@ static bool append_name(const struct import_record *record, struct buffer *name)
         return true;
     case IMPORT_STEP:
         buffer_append_slice(name, record->step.task_id);
-        buffer_append_byte(name, (uint8_t)record->step.row.kind); /* No id has such a byte. */
+        /* The kind doubles as a separator: no id contains such a byte. */
+        buffer_append_byte(name, (uint8_t)record->step.row.kind);
         buffer_append_slice(name, record->step.row.name);
         return true;
     case IMPORT_SCHEDULE:
@@ -149,7 +151,7 @@ static enum status check_name(struct export_check *check, uint64_t number,
     return status == STATUS_EXISTS ? refuse_twice(check, error) : status;
 }
 
-/* --- Order --- */
+/* --- Record order and limits --- */
 
 static bool is_of_session(enum import_kind kind)
 {
@@ -204,7 +206,8 @@ static enum status check_event(struct export_check *check, uint64_t number,
     return STATUS_OK;
 }
 
-/* A task that lost a step would execute it again. */
+/* Reject a task whose steps came earlier in the file. The import would drop those steps, and the
+ * task would execute them again. */
 static enum status check_task(struct export_check *check, uint64_t number, struct slice id,
                               struct error *error)
 {
@@ -249,7 +252,8 @@ static struct slice user_of(const struct import_record *record)
     case IMPORT_TASK:
         return record->task.row.user_id;
     case IMPORT_SCHEDULE:
-        CHECK(new_task_decode(record->schedule.task, &task) == STATUS_OK); /* The parser made it. */
+        /* Cannot fail: the line parser encoded this task. */
+        CHECK(new_task_decode(record->schedule.task, &task) == STATUS_OK);
         return task.user_id;
     default:
         return slice_of(NULL, 0);
@@ -292,7 +296,7 @@ static enum status check_record(struct export_check *check, uint64_t number,
     return status == STATUS_OK ? check_name(check, number, record, error) : status;
 }
 
-/* --- The file --- */
+/* --- Header, end line and entry points --- */
 
 static enum status check_end(struct export_check *check, const struct export_end *sum,
                              uint64_t number, const struct export_end *end, struct error *error)

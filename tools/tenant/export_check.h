@@ -1,6 +1,6 @@
-/* The rules of an export that one line cannot show: the order of lines, names that occur twice,
- * the limits of a session's log and a task's steps, and the end line. A file that passes is not
- * refused halfway by the cluster. One thread. */
+/* Validates the rules of an export that span several lines: line order, duplicate names, the
+ * limits on a session's events and a task's steps, and the end line. The cluster will not reject a
+ * file that passes halfway through its import. Not thread-safe. */
 #ifndef HOLDFAST_TOOLS_EXPORT_CHECK_H
 #define HOLDFAST_TOOLS_EXPORT_CHECK_H
 
@@ -9,35 +9,37 @@
 #include "tools/tenant/step_counts.h"
 #include "tools/tenant/user_set.h"
 
-/* Zero it, and set the first two members. */
+/* Initialize by zeroing, then set may_be_edited and names.work_directory. */
 struct export_check {
-    bool may_be_edited; /* A wrong or missing end line is accepted. */
+    bool may_be_edited; /* Accept a wrong or missing end line. */
     struct name_set names;
-    /* What was found. */
+    /* Results. */
     bool is_edited;
-    unsigned level;           /* The feature level that its records require. */
-    uint64_t stray_step_line; /* The first step that does not follow its task; 0: none. */
+    unsigned level;           /* The feature level that the file's records require. */
+    uint64_t stray_step_line; /* Line of the first step that is not under its task; 0 if none. */
     uint64_t counts[IMPORT_KINDS];
     struct user_set users;
     /* Private. */
     uint64_t last_number;
     bool has_end;
-    enum import_kind kind; /* Of the last record; 0: there was none. */
+    enum import_kind kind; /* Kind of the previous record; 0 before the first one. */
     struct buffer name;
     struct buffer session_id;
     struct buffer task_id;
-    struct step_counts steps; /* Only if it may be edited. */
+    struct step_counts steps; /* Filled only if may_be_edited. */
     uint64_t seq;
     uint64_t log_events;
     uint64_t log_bytes;
 };
 
-/* Parse @text into @line. STATUS_INVALID names the line and the field, here and below. */
+/* Parse @text into @line. Here and in the functions below, a STATUS_INVALID error names the line
+ * and the field. */
 MUST_USE enum status export_check_parse(struct export_parser *parser,
                                         const struct export_text *text, struct export_line *line,
                                         struct error *error);
 
-/* The next line, which @lines is passing on. Also the statuses of work_file.h. */
+/* Check the next line. Call this from the callback of @lines. Can also fail with the errors of
+ * work_file.h. */
 MUST_USE enum status export_check_line(struct export_check *check, const struct export_lines *lines,
                                        uint64_t number, const struct export_line *line,
                                        struct error *error);

@@ -49,7 +49,7 @@ enum status export_file_open(struct export_file *file, struct error *error)
         return STATUS_OK;
     }
     status = copy_stream(file, stream, error);
-    (void)fclose(stream); /* Only read. */
+    (void)fclose(stream); /* The stream was only read. */
     return status;
 }
 

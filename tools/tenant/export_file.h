@@ -1,17 +1,18 @@
-/* An export that is read several times: once to check all of it, and then for its records.
- * Each message begins with the file's name. One thread. */
+/* An export file that is read in several passes: first to validate it, then for its records.
+ * Error messages begin with the file name. Not thread-safe. */
 #ifndef HOLDFAST_TOOLS_EXPORT_FILE_H
 #define HOLDFAST_TOOLS_EXPORT_FILE_H
 
 #include "tools/tenant/export_check.h"
 
-/* Zero it, and set the first two members. After any result: export_file_close(). */
+/* Initialize by zeroing, then set name and work_directory. Always call export_file_close(), even
+ * after a failure. */
 struct export_file {
-    const char *name; /* A path; "-": standard input. */
+    const char *name; /* A path, or "-" for standard input. */
     const char *work_directory;
-    /* The bytes: the file itself, or a temporary one that somebody has filled and rewound. */
+    /* The content: either the named file, or a temporary file that has been filled and rewound. */
     struct work_file bytes;
-    /* From export_file_check(). */
+    /* Set by export_file_check(). */
     struct buffer header_text;
     struct export_header header;
     struct export_check check;
@@ -20,22 +21,22 @@ struct export_file {
     struct export_end sum;
 };
 
-/* What is no regular file, such as a pipe, is copied to a temporary one. */
+/* Open file->name. Anything but a regular file, such as a pipe, is copied to a temporary file. */
 MUST_USE enum status export_file_open(struct export_file *file, struct error *error);
 
-/* STATUS_INVALID names the line and the field. */
+/* Validate the whole file. A STATUS_INVALID error names the line and the field. */
 MUST_USE enum status export_file_check(struct export_file *file, bool may_be_edited,
                                        struct error *error);
 
-/* Pass each record to @cb, except for the answers of an edited file. A failure of @cb
- * ends that, with its own message. STATUS_MISMATCH, at the end: the file
- * has changed since it was checked. */
+/* Pass each record to @cb, skipping stored responses (IMPORT_ANSWER) if the file was edited. If
+ * @cb fails, stop and return its error unchanged. Returns STATUS_MISMATCH, possibly only after the
+ * last record, if the file has changed since export_file_check(). */
 typedef enum status (*export_record_cb)(void *data, const struct import_record *record,
                                         const struct export_text *line, struct error *error);
 MUST_USE enum status export_file_each(struct export_file *file, struct progress *progress,
                                       export_record_cb cb, void *data, struct error *error);
 
-/* Append "3 sessions, 20 events, 1 item", or "no data". */
+/* Append @counts as text, such as "3 sessions, 20 events, 1 item" or "no data". */
 void export_file_append_counts(const uint64_t counts[IMPORT_KINDS], struct buffer *out);
 
 void export_file_close(struct export_file *file);

@@ -17,25 +17,26 @@
 #define PIECE_BYTES     (128u << 10)
 #define SIGNATURE_BYTES 4u
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
-#define DROPPED_BYTES   4u /* Of a line: that mark, and CR. */
+#define DROPPED_BYTES   4u /* Most bytes stripped from a line: the byte-order mark and a CR. */
 
 struct export_lines {
     export_text_cb cb;
     void *data;
-    struct buffer head; /* The first bytes, until they show whether the file is compressed. */
+    struct buffer head; /* The first bytes, buffered until compression can be detected. */
     bool has_begun;
-    ZSTD_DStream *zstd; /* NULL: the file is plain. */
+    ZSTD_DStream *zstd; /* NULL if the file is not compressed. */
     bool is_in_frame;
     struct buffer plain;
-    struct buffer line; /* The start of a line whose end has not come yet. */
-    uint64_t number;    /* Of the lines that have ended, empty ones too. */
+    struct buffer line; /* Received part of the current, incomplete line. */
+    uint64_t number;    /* Count of complete lines, including empty ones. */
     uint64_t n_summed;
     EVP_MD_CTX *sum;
 };
 
 /* --- Lines --- */
 
-/* What a file is that begins like @start, and what to do about it. NULL: it may be an export. */
+/* If @start has the signature of a known other format, return a description with advice. Returns
+ * NULL if the file may be an export. */
 static const char *foreign_content(struct slice start)
 {
     static const struct {
@@ -57,7 +58,7 @@ static const char *foreign_content(struct slice start)
     }
     if (slice_starts_with(start, slice_of("{\0", 2)) ||
         slice_starts_with(start, slice_of("\0{", 2))) {
-        return known[0].advice; /* Without a byte-order mark. */
+        return known[0].advice; /* UTF-16 without a byte-order mark. */
     }
     return NULL;
 }
@@ -136,7 +137,7 @@ static enum status decompress(struct export_lines *lines, struct slice bytes, st
 {
     ZSTD_inBuffer in = {bytes.data, bytes.size, 0};
     enum status status = STATUS_OK;
-    bool has_more = false; /* Output that did not fit. */
+    bool has_more = false; /* The output buffer was full, so more output may be pending. */
 
     while (status == STATUS_OK && (in.pos < in.size || has_more)) {
         ZSTD_outBuffer out = {buffer_reserve(&lines->plain, PIECE_BYTES), PIECE_BYTES, 0};
@@ -159,7 +160,8 @@ static enum status take(struct export_lines *lines, struct slice bytes, struct e
     return lines->zstd != NULL ? decompress(lines, bytes, error) : split(lines, bytes, error);
 }
 
-/* A frame, or a skippable one, with which pzstd begins its files (RFC 8878, section 3.1). */
+/* True if @head starts a zstd frame or a skippable frame, with which pzstd begins its files (RFC
+ * 8878, section 3.1). */
 static bool is_zstd(struct slice head)
 {
     return head.size >= SIGNATURE_BYTES &&
@@ -177,7 +179,7 @@ static enum status begin(struct export_lines *lines, struct error *error)
     return take(lines, buffer_slice(&lines->head), error);
 }
 
-/* --- The interface --- */
+/* --- Public functions --- */
 
 struct export_lines *export_lines_open(export_text_cb cb, void *data)
 {
@@ -254,7 +256,7 @@ void export_lines_close(struct export_lines *lines)
     if (lines == NULL) {
         return;
     }
-    (void)ZSTD_freeDStream(lines->zstd); /* Accepts NULL, and cannot fail for this kind. */
+    (void)ZSTD_freeDStream(lines->zstd); /* Accepts NULL; fails only for a static stream. */
     EVP_MD_CTX_free(lines->sum);
     buffer_close(&lines->head);
     buffer_close(&lines->plain);

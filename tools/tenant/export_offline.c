@@ -14,7 +14,7 @@
 
 struct copy {
     struct cli_save *save;
-    ZSTD_CCtx *zstd; /* NULL: it is not compressed. */
+    ZSTD_CCtx *zstd; /* NULL if the output is not compressed. */
     uint8_t in[PIECE_BYTES];
     uint8_t out[PIECE_BYTES];
 };
@@ -26,7 +26,7 @@ static enum status write_out(struct cli_save *save, struct slice bytes, struct e
                                 : files_write(save->file.fd, bytes, save->name, error);
 }
 
-/* Without bytes, it ends the frame. */
+/* Compress and write @size bytes of copy->in. A @size of 0 ends the zstd frame. */
 static enum status compress(struct copy *copy, size_t size, struct error *error)
 {
     ZSTD_inBuffer in = {copy->in, size, 0};
@@ -38,7 +38,7 @@ static enum status compress(struct copy *copy, size_t size, struct error *error)
 
         left =
             ZSTD_compressStream2(copy->zstd, &out, &in, size == 0 ? ZSTD_e_end : ZSTD_e_continue);
-        CHECK(!ZSTD_isError(left)); /* Any bytes can be compressed. */
+        CHECK(!ZSTD_isError(left)); /* Compression cannot fail on any input. */
         status = write_out(copy->save, slice_of(copy->out, out.pos), error);
     }
     return status;
@@ -68,7 +68,8 @@ enum cli_exit export_offline_produce(struct cli *cli, struct cli_save *save, boo
     enum cli_exit code = restore_source_export(cli, cli->options->operands[0], &file);
 
     if (code == CLI_OK) {
-        struct copy *copy = memory_new_zeroed(1, sizeof *copy); /* Large for a stack. */
+        /* Too large for the stack. */
+        struct copy *copy = memory_new_zeroed(1, sizeof *copy);
 
         copy->save = save;
         if (compresses) {
@@ -76,7 +77,7 @@ enum cli_exit export_offline_produce(struct cli *cli, struct cli_save *save, boo
             CHECK(copy->zstd != NULL);
         }
         code = copy_all(copy, &file.bytes, &cli->error) == STATUS_OK ? CLI_OK : CLI_FAILURE;
-        (void)ZSTD_freeCCtx(copy->zstd); /* It accepts NULL, and fails only for static memory. */
+        (void)ZSTD_freeCCtx(copy->zstd); /* Accepts NULL; fails only for a static context. */
         free(copy);
     }
     export_file_close(&file);

@@ -4,7 +4,7 @@
 
 #include "tools/cli/cli_save.h"
 
-/* For cli_save.produce. Nothing stays in the work directory. */
+/* Implements cli_save.produce. Leaves no files in the work directory. */
 enum cli_exit export_offline_produce(struct cli *cli, struct cli_save *save, bool compresses);
 
 #endif

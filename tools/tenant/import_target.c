@@ -34,7 +34,8 @@ enum cli_exit import_target_check_new(struct cli *cli, const char *ns, const cha
                                       const char **mode)
 {
     struct import_target target;
-    /* In this order, an import that finishes between the two requests is not replaced. */
+    /* Check for a running import before reading the mode. In the other order, an import that
+     * finished between the two requests would look cancelled and be replaced. */
     enum cli_exit code = import_target_check_idle(cli, ns);
 
     if (code == CLI_OK) {
@@ -159,7 +160,8 @@ enum cli_exit import_target_check_erasures(struct cli *cli, const char *ns, uint
     if (code != CLI_OK || !target.exists) {
         return code;
     }
-    if (target.mode == NAMESPACE_IMPORTING) { /* That import has deleted the earlier records. */
+    /* The import has already deleted the namespace's erasure records. */
+    if (target.mode == NAMESPACE_IMPORTING) {
         if (users != NULL) {
             cli_warn("the erasures of namespace \"%s\" cannot be checked during its import", ns);
         }

@@ -1,11 +1,11 @@
-/* What the commands ask of a cluster before they import into it. */
+/* Checks of the target cluster that run before an import. */
 #ifndef HOLDFAST_TOOLS_IMPORT_TARGET_H
 #define HOLDFAST_TOOLS_IMPORT_TARGET_H
 
 #include "tools/cli/cli_run.h"
 #include "tools/tenant/export_file.h"
 
-/* A namespace as the cluster shows it. */
+/* The current settings of a namespace in the cluster. */
 struct import_target {
     const char *ns;
     bool exists;
@@ -13,26 +13,30 @@ struct import_target {
     uint64_t quotas[QUOTAS];
 };
 
-/* A missing namespace is not a failure, but cli->error then describes it. */
+/* Fetch @ns into @target. A missing namespace returns CLI_OK with target->exists false, and
+ * leaves the "not found" message in cli->error. */
 enum cli_exit import_target_read(struct cli *cli, const char *ns, struct import_target *target);
 
-/* Fail unless @ns is missing or only holds the remains of a cancelled import. The message then ends
- * with @advice. *@mode is the mode of the import that creates it. */
+/* Fail unless @ns is missing or holds only the remains of a cancelled import. If @ns exists, the
+ * error message ends with @advice. On success, *@mode is the import mode to use: "create" or
+ * "replace". */
 enum cli_exit import_target_check_new(struct cli *cli, const char *ns, const char *advice,
                                       const char **mode);
 
-/* Warn of the settings that @target loses if a file with @header replaces it. */
+/* Warn about the settings that @target would lose if a file with @header replaced it. */
 void import_target_warn_of_settings(const struct import_target *target,
                                     const struct export_header *header);
 
 /* Fail if an import into @ns is running. */
 enum cli_exit import_target_check_idle(struct cli *cli, const char *ns);
 
-/* Would data of @time_ms (0: not known) bring back any of @users that @ns has erased since? That is
- * a failure which names the erasures, or with --with-erased a warning. An erasure that was running
- * at that time counts only if @is_partial: a whole namespace contains it, and runs it again.
+/* Check whether data from @time_ms (0 if unknown) could bring back any of @users that @ns has
+ * erased since then. If so, fail with a list of the erasures, or only warn with --with-erased. An
+ * erasure still running at @time_ms counts only if @is_partial, because a full import contains that
+ * erasure and runs it again.
  *
- * @users is NULL if @ns is replaced. All erasures then count, because their records are deleted. */
+ * Pass NULL for @users if @ns is being replaced. The erasures of all users then count, because the
+ * replacement deletes their records. */
 enum cli_exit import_target_check_erasures(struct cli *cli, const char *ns, uint64_t time_ms,
                                            const struct user_set *users, bool is_partial);
 

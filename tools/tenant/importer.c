@@ -9,15 +9,18 @@
 #include "tools/backup/cli_archive.h"
 #include "tools/client/interruption.h"
 
-/* The writes of other tenants wait behind a batch. With a quarter of the largest size they wait
- * half as long, and the import is less than a tenth slower. */
+/* Other tenants' writes queue behind each batch. A quarter of the maximum batch size halves
+ * their wait, and slows the import by less than 10 %. */
 #define BATCH_LINES (LIMIT_IMPORT_RECORDS / 4)
 #define BATCH_BYTES (LIMIT_IMPORT_BYTES / 4)
 
-#define MS_NS           1000000ull
-#define LONGEST_REST_MS 100u /* A batch that takes longer has waited, as for an election. */
+#define MS_NS 1000000ull
+/* Cap on the pause after a batch. A batch that took longer was waiting, as for an election,
+ * rather than keeping the cluster busy. */
+#define LONGEST_REST_MS 100u
 
-/* What is not imported if a line is skipped: a session takes its events with it. */
+/* The records to subtract from the totals if the cluster skips a line. Skipping a session also
+ * drops its events. */
 struct tally {
     enum import_kind kind;
     uint64_t n_events;
@@ -27,15 +30,15 @@ struct tally {
 struct run {
     struct importer *importer;
     struct progress progress;
-    enum cli_exit code; /* Of the request that failed. */
-    json_t *import;     /* As the cluster showed it last. */
+    enum cli_exit code; /* Exit status of the request that failed. */
+    json_t *import;     /* The import's document from the latest response. */
     uint64_t n_batches;
     struct buffer batch;
     size_t n_lines;
     struct tally tallies[BATCH_LINES];
-    struct tally held;     /* Of @session. */
-    uint64_t rest_ns;      /* What is left of the last rest. */
-    struct buffer session; /* The line that is held back; empty: none. */
+    struct tally held;     /* Tally of the held-back @session. */
+    uint64_t rest_ns;      /* Pause still owed: the remainder below 1 ms. */
+    struct buffer session; /* Session line held back until after its events; or empty. */
     struct buffer rewritten;
 };
 
@@ -117,7 +120,7 @@ static const char *explain(const char *reason)
     return reason;
 }
 
-/* The line @number of the batch, from 1; empty if it has none. */
+/* Line @number of the batch, counting from 1; empty if there is no such line. */
 static struct slice line_of_batch(const struct run *run, json_int_t number)
 {
     struct slice rest = buffer_slice(&run->batch);
@@ -188,7 +191,7 @@ static void count_skipped(struct run *run)
     }
 }
 
-/* Leave the cluster to the other tenants for as long as it was busy with a batch. */
+/* Throttle the import for the sake of other tenants: pause for as long as the last batch took. */
 static void rest(struct run *run, uint64_t busy_ns)
 {
     if (!cli_given(run->importer->cli->options, CLI_FULL_SPEED)) {
@@ -320,7 +323,7 @@ enum cli_exit importer_discard(struct cli *cli, const char *ns, const char *id)
     return code;
 }
 
-/* Discard the import, and say what is left of it. The first error stays the command's. */
+/* Discard the import and warn about the state it leaves. cli->error keeps the original error. */
 static void give_up(const struct run *run)
 {
     const struct importer *importer = run->importer;
@@ -384,7 +387,8 @@ static void print_json(const struct importer *importer, const struct export_file
     json_decref(json);
 }
 
-/* Before the import begins, because that may delete the namespace. */
+/* Check that the cluster's feature level supports the file's tasks, and warn about stray steps.
+ * Must run before the import begins, because that may delete the namespace's contents. */
 static enum cli_exit check_steps(struct cli *cli, const struct export_check *check)
 {
     unsigned level = check->level;

@@ -1,32 +1,33 @@
-/* Sends records to a cluster as one import: collects them in batches, and moves the line of each
- * session after its events. Each request has the time of --timeout. One thread; blocks. */
+/* Sends records to a cluster as one import. Records are sent in batches, with each session's
+ * line moved after its events. --timeout applies to each request. Blocking; not thread-safe. */
 #ifndef HOLDFAST_TOOLS_IMPORTER_H
 #define HOLDFAST_TOOLS_IMPORTER_H
 
 #include "tools/cli/cli_run.h"
 #include "tools/tenant/export_file.h"
 
-/* Zero it, and set the first part. */
+/* Initialize by zeroing, then set the members up to @data. */
 struct importer {
     struct cli *cli;
     const char *ns;
     const char *mode; /* "create", "replace" or "merge". */
-    bool is_paused;   /* Agents and schedules arrive paused. */
-    /* Which records are sent; NULL: all. STATUS_END leaves one out. May set @replaces. */
+    bool is_paused;   /* Import agents and schedules as paused. */
+    /* Optional filter: returns STATUS_OK to send @record, or STATUS_END to skip it. May set
+     * *@replaces to a revision, to overwrite an existing object that is no newer than that. */
     enum status (*choose)(void *data, const struct import_record *record, uint64_t *replaces,
                           struct error *error);
-    /* For a merge; may be NULL. Replaces the cluster's check, which counts the erasures of all
-     * users. It runs when the import has begun, because from then on a new erasure discards the
-     * import. */
+    /* Optional, for a merge: replaces the cluster's own erasure check, which counts the erasures
+     * of all users. Called after the import has begun, because from then on any new erasure
+     * discards the import. */
     enum cli_exit (*check_erasures)(void *data);
     void *data;
     uint64_t imported[IMPORT_KINDS]; /* Records that the cluster stored, by kind. */
-    /* Records that the cluster left out: */
+    /* Records that the cluster skipped because they had expired. */
     uint64_t n_expired;
-    uint64_t n_reported; /* For other reasons. Each got a warning. */
+    uint64_t n_reported; /* Records skipped for other reasons, each with a warning. */
 };
 
-/* Import @file, which was checked. After a failure the import is discarded. */
+/* Import @file, which must have passed export_file_check(). Discards the import on failure. */
 enum cli_exit importer_run(struct importer *importer, struct export_file *file);
 
 /* Import all of @file, and print the result. */
@@ -35,7 +36,7 @@ enum cli_exit importer_run_whole(struct importer *importer, struct export_file *
 /* Discard the import @id. */
 enum cli_exit importer_discard(struct cli *cli, const char *ns, const char *id);
 
-/* A request for /v1/namespaces/@ns followed by @below, with a new time limit for the client. */
+/* Build a request for /v1/namespaces/@ns followed by @below, and restart the client's timeout. */
 struct client_request importer_request(struct cli *cli, const char *method, const char *ns,
                                        const char *below);
 

@@ -36,7 +36,7 @@ static uint64_t mix_number(uint64_t hash, uint64_t number)
     return mix(hash, slice_of(&number, sizeof number));
 }
 
-/* Metadata has only strings, whose order does not count. */
+/* Hash the metadata with sorted keys, since their order is irrelevant. All values are strings. */
 static uint64_t mix_metadata(uint64_t hash, const json_t *metadata)
 {
     char *text = json_object_size(metadata) == 0
@@ -48,7 +48,7 @@ static uint64_t mix_metadata(uint64_t hash, const json_t *metadata)
     return hash;
 }
 
-/* @row without its metadata. */
+/* Hash a session's fields. The metadata comes from @metadata; row->metadata is ignored. */
 static uint64_t hash_document(const struct session_row *row, const json_t *metadata)
 {
     uint64_t hash = mix(mix(0, row->agent_id), row->user_id);
@@ -67,7 +67,7 @@ static uint64_t mix_event(uint64_t hash, const struct event_row *event)
 void session_print_begin(struct session_print *print, const struct session_row *row)
 {
     json_t *metadata = json_loadb((const char *)row->metadata.data, row->metadata.size,
-                                  JSON_ALLOW_NUL, NULL); /* NULL if it is empty. */
+                                  JSON_ALLOW_NUL, NULL); /* NULL if there is no metadata. */
 
     buffer_clear(&print->id);
     buffer_append_slice(&print->id, row->id);
@@ -176,7 +176,7 @@ enum cli_exit live_session_compare(struct cli *cli, const char *ns,
 
 /* --- Items --- */
 
-/* Does @live, the row of an item with the same key, describe what @item has? */
+/* True if the listed item @live has the same content type, user, TTL and size as @item. */
 static bool has_same_row(const json_t *live, const struct item_row *item)
 {
     return slice_equals(slice_of_member(live, "content_type"),
@@ -211,7 +211,8 @@ enum cli_exit live_item_compare(struct cli *cli, const char *ns, const struct it
     enum cli_exit code;
     json_t *page;
 
-    /* Only a list shows the user of an item. A key comes before all that it is a prefix of. */
+    /* Use a prefix listing, because only listings show an item's user. An exact match sorts
+     * first. */
     percent_encode(item->key, PERCENT_UNRESERVED, &request.path);
     code = cli_send_for_json(cli, &request, &page, NULL);
     if (code != CLI_OK) {

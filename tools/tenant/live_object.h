@@ -1,5 +1,5 @@
-/* Compares a session or an item of an export with the one that a namespace has now. Only contents
- * count: not revisions, and not times. One thread; blocks. */
+/* Compares a session or item from an export with its current version in the cluster. Only
+ * contents are compared, not revisions or timestamps. Blocking; not thread-safe. */
 #ifndef HOLDFAST_TOOLS_LIVE_OBJECT_H
 #define HOLDFAST_TOOLS_LIVE_OBJECT_H
 
@@ -8,9 +8,10 @@
 
 enum live_state { LIVE_MISSING, LIVE_DIFFERS, LIVE_SAME, LIVE_STATES };
 
-/* What is compared of a session. Zeroed at first, and used for one session after another. */
+/* A fingerprint of a session and its events. Zero it once; it can be reused for further
+ * sessions. */
 struct session_print {
-    struct buffer id; /* With NUL. */
+    struct buffer id; /* NUL-terminated. */
     uint64_t n_events;
     /* Private. */
     uint64_t document;
@@ -26,7 +27,7 @@ enum cli_exit live_session_compare(struct cli *cli, const char *ns,
 enum cli_exit live_item_compare(struct cli *cli, const char *ns, const struct item_row *item,
                                 enum live_state *state);
 
-/* GET the session @id, with its state as text. The caller releases *@row. */
+/* GET the session @id, leaving its "state" as JSON text. The caller releases *@row. */
 enum cli_exit live_session_get(struct cli *cli, const char *ns, const char *id, json_t **row);
 
 #endif

@@ -44,8 +44,9 @@ static enum status search_memory(struct name_set *set)
     return STATUS_OK;
 }
 
-/* Each depth divides by the next four bits. The entries are searched before, so that equal hashes,
- * which no division separates, end the search long before the bits run out. */
+/* Move the entries to the partition files; each depth uses the next four bits of the hash.
+ * Search for duplicates first: partitioning never separates equal hashes, so they must stop the
+ * recursion before the bits run out. */
 static enum status spill(struct name_set *set, struct error *error)
 {
     const struct entry *entries = entries_of(set);

@@ -1,7 +1,7 @@
-/* Finds a name that occurs twice among any number of them, in bounded memory.
+/* Detects a duplicate among any number of names, in bounded memory.
  *
- * Names are kept as hashes of 128 bits. Those that do not fit into memory are divided among
- * temporary files by their hash, 24 bytes each, and each file is then searched in the same way. */
+ * Names are stored as 128-bit hashes. When memory is full, the entries (24 bytes each) are
+ * partitioned by hash into temporary files, and each file is then searched recursively. */
 #ifndef HOLDFAST_TOOLS_NAME_SET_H
 #define HOLDFAST_TOOLS_NAME_SET_H
 
@@ -11,7 +11,7 @@
 #define NAME_SET_IN_MEMORY (256u << 10)
 #define NAME_SET_PARTS     16u
 
-/* Zero it, and set the first member. */
+/* Initialize by zeroing, then set work_directory. */
 struct name_set {
     const char *work_directory;
     /* After STATUS_EXISTS: the tags of two equal names, the lower one first. */
@@ -22,7 +22,7 @@ struct name_set {
     struct work_file parts[NAME_SET_PARTS];
 };
 
-/* STATUS_EXISTS, from either: a name was added twice. Other statuses are those of work_file.h. */
+/* Both functions return STATUS_EXISTS on finding a duplicate, and can fail as in work_file.h. */
 MUST_USE enum status name_set_add(struct name_set *set, struct slice name, uint64_t tag,
                                   struct error *error);
 MUST_USE enum status name_set_finish(struct name_set *set, struct error *error);

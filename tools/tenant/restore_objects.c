@@ -1,5 +1,6 @@
-/* The file is read twice. The first pass compares each selected object with the live one, and notes
- * one byte for it in a temporary file. The second pass sends those that are to be written. */
+/* The file is read twice. The first pass compares each selected object with the live one, and
+ * records the result as one byte in a temporary file. The second pass sends the objects that must
+ * be written. */
 #include "tools/tenant/restore_objects.h"
 
 #include <inttypes.h>
@@ -17,17 +18,18 @@ struct plan {
     struct cli *cli;
     const char *ns;
     bool overwrites;
-    uint64_t revision; /* From before the first comparison: what is newer is never overwritten. */
+    /* The revision before the first comparison. Objects changed later are never overwritten. */
+    uint64_t revision;
     struct work_file states;
     uint64_t counts[LIVE_STATES];
-    bool was_found[2][CLI_MAX_REPEATS]; /* For each --session, and each --items. */
-    bool is_in_session;                 /* The lines belong to a session that is wanted. */
+    bool was_found[2][CLI_MAX_REPEATS]; /* Matches: [0] per --session, [1] per --items. */
+    bool is_in_session;                 /* The current lines belong to a selected session. */
     struct session_print session;
-    uint64_t time_ms;      /* Of the source. */
-    struct user_set users; /* Of the selected objects. */
+    uint64_t time_ms;      /* Time of the source's state. */
+    struct user_set users; /* Users that own the selected objects. */
     struct progress progress;
     struct buffer line;
-    enum cli_exit code; /* Of the request that failed. */
+    enum cli_exit code; /* Exit status of the request that failed. */
 };
 
 static bool is_selected(struct plan *plan, const struct import_record *record)
@@ -156,7 +158,8 @@ static enum cli_exit read_revision(struct plan *plan)
                           "the response has no Holdfast-Revision header: is a proxy removing it?");
 }
 
-/* The cluster may know when the session was deleted, which is the time to go back before. */
+/* Fail because the source lacks the session @id. Includes the cluster's "not found" message,
+ * which may say when the session was deleted, and thus which time to restore from. */
 static enum cli_exit refuse_session(struct plan *plan, const char *id)
 {
     struct cli *cli = plan->cli;

@@ -13,7 +13,8 @@
 #include "tools/backup/cli_archive.h"
 #include "tools/client/interruption.h"
 
-/* A smaller backup is restored before anyone could follow a hint. */
+/* Suggest the faster --to-revision only for full backups above this size. Smaller ones are
+ * restored before the user could react. */
 #define HINT_BYTES (256u << 20)
 
 struct source {
@@ -30,7 +31,7 @@ struct source {
     struct error write_error;
 };
 
-/* --- The state --- */
+/* --- Restoring the state into a temporary directory --- */
 
 static enum status restore_state(struct source *source, struct restore *restore,
                                  struct error *error)
@@ -106,7 +107,7 @@ static enum cli_exit restore_snapshot(struct source *source)
     return status == STATUS_OK ? CLI_OK : cli_archive_exit(status);
 }
 
-/* --- One namespace of it --- */
+/* --- Exporting one namespace from the restored state --- */
 
 static enum status write_piece(void *data, struct slice bytes)
 {
@@ -213,9 +214,9 @@ static enum cli_exit export_from(struct source *source, enum cli_exit (*restore)
     return code;
 }
 
-/* --- Which kind of source --- */
+/* --- Detecting the type of source --- */
 
-/* A file that cannot be read fails later, as an export. */
+/* An unreadable file yields false; the error is reported when it is read as an export. */
 static bool is_snapshot(const struct export_file *file)
 {
     char start[sizeof IMAGE_MAGIC] = "";

@@ -8,7 +8,7 @@
 #include "base/core/shortage.h"
 
 struct counted {
-    XXH128_hash_t task; /* First, so that it is also the key of a search. */
+    XXH128_hash_t task; /* Must be first: tree lookups compare the struct as a bare hash. */
     uint64_t first_line;
     uint64_t n;
 };

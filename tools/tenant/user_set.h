@@ -1,10 +1,11 @@
-/* The users whose data an import would write, as the short hashes that erasures keep. */
+/* The set of users whose data an import would write, as a bitmap of the short user hashes that
+ * erasure records store. */
 #ifndef HOLDFAST_TOOLS_USER_SET_H
 #define HOLDFAST_TOOLS_USER_SET_H
 
 #include "storage/nouns/erasure.h"
 
-/* Zeroed: empty. */
+/* A zeroed struct is an empty set. */
 struct user_set {
     bool has_any;
     uint8_t bits[ERASURE_HASHES / 8];
@@ -21,7 +22,7 @@ static inline void user_set_add(struct user_set *set, struct slice user_id)
     }
 }
 
-/* A @hash that is unknown (0) or invalid can be that of any user. */
+/* An unknown (0) or invalid @hash matches any user in the set. */
 static inline bool user_set_may_have(const struct user_set *set, uint64_t hash)
 {
     return hash == 0 || hash >= ERASURE_HASHES ? set->has_any

@@ -56,7 +56,7 @@ enum status work_file_read(struct work_file *file, void *bytes, size_t size, str
 void work_file_close(struct work_file *file)
 {
     if (file->stream != NULL) {
-        (void)fclose(file->stream); /* Its contents are not needed any more. */
+        (void)fclose(file->stream); /* The contents are no longer needed. */
         file->stream = NULL;
     }
 }

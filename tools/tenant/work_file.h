@@ -1,4 +1,4 @@
-/* A temporary file without a name, which is gone when it is closed or the process ends. */
+/* An unlinked temporary file, which disappears when it is closed or the process exits. */
 #ifndef HOLDFAST_TOOLS_WORK_FILE_H
 #define HOLDFAST_TOOLS_WORK_FILE_H
 
@@ -7,22 +7,23 @@
 #include "base/core/error.h"
 #include "base/core/slice.h"
 
-/* Zeroed: not open. */
+/* A zeroed struct is a closed file. */
 struct work_file {
     FILE *stream;
     const char *directory; /* Borrowed. */
 };
 
-/* All of these give the status of errno, such as STATUS_DISK_FULL, and name --work-dir. */
+/* On failure, these functions return the status for errno, such as STATUS_DISK_FULL, with a
+ * message that suggests --work-dir. */
 MUST_USE enum status work_file_open(struct work_file *file, const char *directory,
                                     struct error *error);
 MUST_USE enum status work_file_write(struct work_file *file, struct slice bytes,
                                      struct error *error);
 
-/* Finish writing. The file is then read from its start, here or through fileno(). */
+/* Flush and seek to the start, for reading with work_file_read() or through fileno(). */
 MUST_USE enum status work_file_rewind(struct work_file *file, struct error *error);
 
-/* The next @size bytes. STATUS_END: there are no more. */
+/* Read the next @size bytes. Returns STATUS_END at the end of the file. */
 MUST_USE enum status work_file_read(struct work_file *file, void *bytes, size_t size,
                                     struct error *error);
 
