@@ -18,7 +18,7 @@
 #include "api/thread/node_status.h"
 #include "api/thread/reads.h"
 
-/* --- Refusals --- */
+/* --- Error responses --- */
 
 static struct response make_refusal(const struct request *request, enum problem problem,
                                     enum right needed, const char *detail)
@@ -47,7 +47,7 @@ static void refuse(struct request *request, enum problem problem, enum right nee
     request_respond(request, &response);
 }
 
-/* Later, as verifying takes longer than most requests: who tries many tokens has to wait. */
+/* Respond 401 after a delay. JWT verification is expensive, so this slows clients that try many. */
 static void refuse_user(struct request *request, enum right needed, const char *why)
 {
     struct response response = make_refusal(request, PROBLEM_UNAUTHENTICATED, needed, why);
@@ -55,13 +55,13 @@ static void refuse_user(struct request *request, enum right needed, const char *
     late_respond(request, &response);
 }
 
-/* Is it refused by what this node knows of tokens and rights? */
+/* True if a rejection with @status depends on this node's copy of the tokens and rights. */
 static bool is_for_rights(enum status status)
 {
     return status == STATUS_OK || status == STATUS_NOT_FOUND || status == STATUS_INVALID;
 }
 
-/* After a start, or before the first state has come, the node may not know who has which rights. */
+/* True while the node's tokens and rights may be missing or stale, as after a start or a join. */
 static bool may_lack_rights(const struct request *request)
 {
     const uint32_t lacking =
@@ -88,7 +88,7 @@ static void refuse_right(struct request *request, enum right needed)
     buffer_close(&detail);
 }
 
-/* @why: with STATUS_INVALID. */
+/* Respond to a request that failed authorization. @why is read only for STATUS_INVALID. */
 static void refuse_caller(struct request *request, enum right needed, enum status status,
                           const struct error *why)
 {
@@ -124,7 +124,7 @@ static void refuse_caller(struct request *request, enum right needed, enum statu
     }
 }
 
-/* --- Asking --- */
+/* --- Authorization --- */
 
 static void append_to_caller(struct request *request, struct slice text)
 {
@@ -154,7 +154,8 @@ static void set_caller(struct request *request, const struct caller *caller)
     request->missed_revision = caller->missed_revision;
 }
 
-/* Has the caller the right, or one for a part of the namespace where that is enough? */
+/* True if the caller has the right @needed for the whole namespace, or for a part of it on a
+ * route that accepts partial rights. In the latter case, sets request->part_rights. */
 static bool has_right(struct request *request, const struct caller *caller, enum right needed)
 {
     if (rights_include(caller->rights, needed, request->ns)) {
@@ -171,7 +172,7 @@ static bool has_right(struct request *request, const struct caller *caller, enum
     return true;
 }
 
-/* STATUS_OK with *@may false: it does not have the right. */
+/* Authenticate the caller and check @needed. If it lacks the right: STATUS_OK and *@may false. */
 static enum status judge(struct request *request, enum right needed, bool *may, struct error *why)
 {
     struct view *view;
@@ -230,7 +231,7 @@ void access_grant(const struct request *request, struct access_grant *grant)
         .ns_size = (uint8_t)request->ns.size,
     };
     if (grant->has_token) {
-        (void)SHA256(token.data, token.size, grant->token_hash); /* Gives the hash. */
+        (void)SHA256(token.data, token.size, grant->token_hash); /* Only returns its output. */
     } else if (is_user) {
         name_issuer(request, grant);
     }
@@ -240,7 +241,7 @@ void access_grant(const struct request *request, struct access_grant *grant)
     }
 }
 
-/* The rights of now, and the revision of their entry. */
+/* Look up the current rights and revision of the grant's token, or of the token "anonymous". */
 static enum status find_again(struct api_thread *thread, struct view *view,
                               const struct access_grant *grant, struct caller *caller)
 {
@@ -260,7 +261,7 @@ static enum status find_again(struct api_thread *thread, struct view *view,
     return status;
 }
 
-/* Has the user's token expired? The clock is that of user_tokens_set_time(). */
+/* True if the user's JWT has expired, by the clock that user_tokens_set_time() describes. */
 static bool has_ended(struct api_thread *thread, const struct view *view,
                       const struct access_grant *grant)
 {
@@ -326,7 +327,7 @@ static void on_unconfirmed(struct request *request)
     on_confirmed(request, NULL);
 }
 
-/* What this node makes of the token ends with @status, but another one may have executed more. */
+/* True if the token, rejected here with @status, may be valid on a more up-to-date node. */
 static bool may_be_known_elsewhere(const struct request *request, enum status status)
 {
     return is_for_rights(status) && caller_has_token(request);
@@ -394,7 +395,7 @@ static void on_whoami_confirmed(struct request *request, struct view *view)
     struct error why;
     enum status status = describe_caller(request, &response.body, &why);
 
-    (void)view; /* It is that one. */
+    (void)view; /* describe_caller() has used the same view, through reads_view_begin(). */
     request->on_unconfirmed = NULL;
     answer_whoami(request, status, &response, &why);
 }

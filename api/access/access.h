@@ -1,8 +1,7 @@
-/* May who asks (caller.h) have it?
+/* Authorization: decides whether the caller (caller.h) may make a request.
  *
- * The route of a request says which right it needs (storage/schema/rights.h). What is decided goes
- * by this node's state as it is now, so a node that is cut off from the others goes by what it
- * knew. */
+ * Each route specifies the right that it needs (storage/schema/rights.h). Checks use this node's
+ * current state, so a partitioned node keeps using the tokens and rights that it last knew. */
 #ifndef HOLDFAST_API_ACCESS_H
 #define HOLDFAST_API_ACCESS_H
 
@@ -10,19 +9,19 @@
 #include "storage/nouns/token.h"
 #include "storage/schema/rights.h"
 
-/* May the request do what needs @needed in its namespace? If not, it is answered: 401 or 403. Fills
- * in request->caller. */
+/* Check that the caller has the right @needed in the request's namespace, and set
+ * request->caller. If not, responds with an error, usually 401 or 403, and returns false. */
 MUST_USE bool access_allow(struct request *request, enum right needed);
 
-/* What a request was allowed, for a body that stays open: tokens change meanwhile. */
+/* The credentials that authorized a streaming response, kept to recheck them while it is open. */
 struct access_grant {
     enum request_link link;
     enum right right;
-    /* Of a token's rights for a part of the namespace, which last only while its entry stays as it
-     * was. Else 0. */
+    /* If a token grants partial rights, the revision of its entry: the grant ends when the entry
+     * changes. Otherwise 0. */
     uint64_t entry_revision;
-    struct request_voucher voucher; /* Of a user. */
-    uint64_t expires_at_ms;         /* Of the token that a user has, whose issuer this is. */
+    struct request_voucher voucher; /* The issuer settings and key that accepted a user's JWT. */
+    uint64_t expires_at_ms;         /* When a user's JWT expires; @issuer is its issuer. */
     uint8_t issuer_size;
     char issuer[LIMIT_NAMESPACE_BYTES];
     bool has_token;
@@ -33,22 +32,23 @@ struct access_grant {
 
 void access_grant(const struct request *request, struct access_grant *grant);
 
-/* Would it be allowed now, too? */
+/* True if the current tokens and issuers still allow what @grant allowed. */
 MUST_USE bool access_lasts(struct api_thread *thread, const struct access_grant *grant);
-/* Call @handler if the request may have it, else answer. A token is refused only when the leader
- * has confirmed that this node is up to date: it may have been made on another node just now. */
+/* Call @handler if the request is authorized, or else respond with an error. A token may have
+ * just been created on another node, so before rejecting it, this waits as for a read (key_wait.h)
+ * and checks again. If the leader does not confirm the read, the local state decides. */
 void access_call(struct request *request, struct route_handler handler);
 
 /* GET /v1/whoami. */
 void whoami_get(struct request *request);
 
-/* Write to the log what is of interest to who looks into what happened: changes of members, tokens
- * and namespaces, reads of all data, and what was refused. @address: the client's. */
+/* The audit log covers changes to members, tokens and namespaces, backup reads, and rejected
+ * requests. access_audit() writes the line; @address is the client's address. */
 bool access_is_audited(const struct request *request, const struct response *response);
 void access_audit(const struct request *request, const struct response *response,
                   const char *address);
 
-/* The event.outcome of such a line in the ecs format. */
+/* The event.outcome field of an audit line in the ECS log format, for the HTTP @status. */
 static inline struct slice access_outcome(unsigned status)
 {
     if (status == 504) {

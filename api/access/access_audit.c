@@ -1,4 +1,4 @@
-/* The lines of the log that say who did what, and who was refused why. */
+/* Writes audit log lines: which caller made a request, and why it was rejected, if it was. */
 #include <arpa/inet.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -10,14 +10,14 @@
 #include "base/text/percent.h"
 #include "storage/json/jsontext.h"
 
-#define PATH_BYTES 2048u /* A longer path would push the rest off the line. */
+#define PATH_BYTES 2048u /* A longer path would push the other fields off the log line. */
 
 static bool is_refusal(const struct response *response)
 {
     return response->status == 401 || response->status == 403;
 }
 
-/* A node fetches an archive in parts, and names the first one's tag in the others. */
+/* True if another node is continuing a backup download: all parts but the first send If-Match. */
 static bool is_next_part(const struct request *request)
 {
     struct slice tag;
@@ -39,7 +39,7 @@ bool access_is_audited(const struct request *request, const struct response *res
             request->method != METHOD_HEAD && !is_batch(request));
 }
 
-/* Of the answer, as its header says; 0: it has none. */
+/* Return the value of the response's Holdfast-Revision header, or 0 if it has none. */
 static uint64_t revision_of(const struct response *response)
 {
     static const char name[] = "Holdfast-Revision: ";
@@ -51,8 +51,8 @@ static uint64_t revision_of(const struct response *response)
     return line == NULL ? 0 : strtoull(line + sizeof name - 1, NULL, 10);
 }
 
-/* The detail of a refusal as a JSON string, so that no part of it can pass for a field of the line.
- * Details never contain a token. */
+/* Return the "detail" of an error response as a quoted JSON string, so that no part of it can be
+ * mistaken for another field of the log line. Details never contain a token. */
 static struct slice detail_of(const struct response *response)
 {
     struct slice detail = slice_of_string("\"\"");
@@ -72,7 +72,7 @@ static struct slice detail_of(const struct response *response)
     return jsontext_finish(&reader, NULL) == STATUS_OK ? detail : slice_of_string("\"\"");
 }
 
-/* Empty if the client has no address. */
+/* Format @address into @text. Returns an empty slice if the client has no IP address. */
 static struct slice format_ip(const struct in6_addr *address, char text[INET6_ADDRSTRLEN])
 {
     bool is_v4 = IN6_IS_ADDR_V4MAPPED(address);
@@ -85,8 +85,8 @@ static struct slice format_ip(const struct in6_addr *address, char text[INET6_AD
     return slice_of_string(text);
 }
 
-/* Where the id of a user begins in the target of an erasure; NULL for other requests. This does not
- * use the route, which a rejected request may lack. */
+/* For a request to erase a user, return where the user id begins in the URL; otherwise NULL.
+ * Parses the URL itself, because a rejected request may have no route. */
 static const uint8_t *find_erased_user(const struct request *request)
 {
     static const char base[] = "/v1/namespaces/";
@@ -103,7 +103,7 @@ static const uint8_t *find_erased_user(const struct request *request)
                : NULL;
 }
 
-/* Users who try to erase themselves are not named either. */
+/* The caller to log. An erasure omits the caller's user id, which may be the one being erased. */
 static struct slice caller_of(const struct request *request)
 {
     return find_erased_user(request) != NULL ? request_token_name(request)
@@ -155,7 +155,7 @@ void access_audit(const struct request *request, const struct response *response
         log_fields_add_text(&fields, "error.message", jsontext_decode(detail, &decoded));
     }
     traceparent_add_fields(&trace, &fields);
-    /* A user's id may have blanks, which end a word of the line. */
+    /* A user id may contain spaces, which separate the fields of the log line. */
     percent_encode(caller_of(request), PERCENT_UNRESERVED "/()", &caller);
     log_write_with_fields(
         LOG_INFO, "audit", &fields,

@@ -15,7 +15,7 @@
 #define SCHEME "bearer "
 #define PREFIX "holdfast_"
 
-/* --- What is sent --- */
+/* --- The Authorization header --- */
 
 static bool find_bearer(const struct request *request, struct slice *token)
 {
@@ -41,14 +41,14 @@ bool caller_has_token(const struct request *request)
     return find_bearer(request, &token);
 }
 
-/* --- Tokens of ours --- */
+/* --- Holdfast tokens --- */
 
 static void take_row(const struct token_row *row, struct caller *caller)
 {
     *caller = (struct caller){.name = row->name, .rights = row->rights, .revision = row->revision};
 }
 
-/* Did another node of the cluster make it, to fetch an archive? */
+/* True if @token was derived from the cluster's authority, as nodes do to download backups. */
 static bool is_of_node(const struct request *request, struct slice token)
 {
     struct authority_file *file = node_authority(request->thread->node);
@@ -66,7 +66,7 @@ static enum status find_token(const struct request *request, struct view *view, 
     struct token_row row;
     enum status status;
 
-    (void)SHA256(token.data, token.size, hash); /* Gives @hash. */
+    (void)SHA256(token.data, token.size, hash); /* Only returns @hash. */
     status = recent_tokens_find(&request->thread->recent_tokens, view, hash, &row);
     if (status == STATUS_NOT_FOUND && is_of_node(request, token)) {
         row = (struct token_row){.name = slice_of_string(CALLER_NODE),
@@ -79,7 +79,7 @@ static enum status find_token(const struct request *request, struct view *view, 
     return status;
 }
 
-/* Without an entry, everybody may do everything. */
+/* If the token "anonymous" does not exist, requests without a token have admin rights. */
 enum status caller_find_anonymous(struct api_thread *thread, struct view *view,
                                   struct caller *caller)
 {
@@ -94,13 +94,13 @@ enum status caller_find_anonymous(struct api_thread *thread, struct view *view,
     return STATUS_OK;
 }
 
-/* --- Users --- */
+/* --- End users (JWTs) --- */
 
 static const char *find_fault(const struct user *user, struct error *error)
 {
     if (user->subject.size == 0) {
         (void)error_set(
-            error, STATUS_PERMISSION, /* Only its text is used. */
+            error, STATUS_PERMISSION, /* Only the error's text is used. */
             "the token does not identify a user: its \"%.*s\" claim is missing or not a string",
             (int)user->claim.size, (const char *)user->claim.data);
         return error->text;
@@ -110,7 +110,7 @@ static const char *find_fault(const struct user *user, struct error *error)
                : NULL;
 }
 
-/* STATUS_NOT_FOUND: no issuer of the cluster has to do with it. */
+/* Authenticate a JWT. Returns STATUS_NOT_FOUND if it is not from an issuer of this cluster. */
 static enum status find_user(const struct request *request, struct view *view, struct slice token,
                              struct caller *caller, struct error *error)
 {
@@ -140,16 +140,16 @@ static enum status find_user(const struct request *request, struct view *view, s
     return status == STATUS_PERMISSION ? STATUS_INVALID : status;
 }
 
-/* --- All of them --- */
+/* --- Identifying the caller --- */
 
-/* Is this a cluster with an authority whose first entry was not executed here yet? Only that tells
- * whether requests without a token may do anything, and no token is known before. */
+/* True if the cluster has an authority and this node has not applied the first entry yet. Until
+ * then, the node knows no tokens, nor which rights anonymous requests have. */
 static bool is_undecided(const struct request *request, const struct view *view)
 {
     return view->state->revision == 0 && certificates_have_authority(request->thread->certificates);
 }
 
-/* An Authorization that is not for this cluster counts as none. */
+/* Treat the request as anonymous, and record why its Authorization header, if any, was ignored. */
 static enum status find_unknown(const struct request *request, struct view *view,
                                 struct caller *caller, const struct error *error)
 {
@@ -173,7 +173,7 @@ enum status caller_find(const struct request *request, struct view *view, struct
 
     *caller = (struct caller){0};
     if (request->link == LINK_SOCKET) {
-        caller->name = slice_of_string("(socket)"); /* No token can be called so. */
+        caller->name = slice_of_string("(socket)"); /* No token can have this name. */
         caller->rights = slice_of_string("admin");
         return STATUS_OK;
     }

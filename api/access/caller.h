@@ -1,7 +1,7 @@
-/* Who sends a request: someone on this machine who may open the local socket, a token of ours, a
- * user for whom an issuer vouches, another node, or nobody in particular.
+/* Authentication: identifies a request's caller as a client of the local socket, a Holdfast token,
+ * a user with a JWT from a configured issuer, another node, or anonymous.
  *
- * What else comes in the header Authorization is meant for others: proxies pass it on. */
+ * Other Authorization values are ignored: proxies forward credentials meant for other services. */
 #ifndef HOLDFAST_API_CALLER_H
 #define HOLDFAST_API_CALLER_H
 
@@ -9,36 +9,36 @@
 #include "storage/nouns/token.h"
 #include "storage/state/view.h"
 
-/* Borrows from the view, the request, the error and the thread, until the next call. */
+/* The strings point into the view, the request, the error or the thread, until the next lookup. */
 struct caller {
-    struct slice name; /* Of the entry of a token or an issuer, or in brackets; empty: nobody. */
-    struct slice user; /* His id; empty: it is no user, or the issuer does not name him. */
+    struct slice name; /* Token or issuer name, "(socket)" or "(node)"; empty if anonymous. */
+    struct slice user; /* The user id; empty if the caller is not a user or the JWT has no id. */
     bool is_user;
     struct slice rights;
-    uint64_t revision;              /* Of the entry. */
-    uint64_t expires_at_ms;         /* Of the token that a user has; 0: of none. */
-    struct request_voucher voucher; /* Of a user. */
-    uint64_t missed_revision;       /* As in struct request. */
-    const char
-        *fault; /* Why what it sent gives fewer rights than it may expect; NULL: no reason. */
+    uint64_t revision;              /* The revision of the token's or issuer's entry. */
+    uint64_t expires_at_ms;         /* When the user's JWT expires; 0 for other callers. */
+    struct request_voucher voucher; /* The issuer settings and key that accepted a user's JWT. */
+    uint64_t missed_revision;       /* The issuer's revision if the JWT's signature failed, or 0. */
+    /* Why the credentials grant fewer rights than the client may expect, or NULL. */
+    const char *fault;
 };
 
-#define CALLER_NODE "(node)" /* No token can be called so. */
+#define CALLER_NODE "(node)" /* The caller name of other nodes. No token can have this name. */
 
-/* STATUS_NOT_FOUND: nobody has this token. STATUS_INVALID: it is a user's, and refused for the
- * reason in @error. STATUS_PERMISSION: it came so that others could read it. STATUS_NO_LEADER: not
- * known yet. */
+/* Identify the caller of @request. Returns STATUS_NOT_FOUND for an unknown Holdfast token,
+ * STATUS_INVALID for a rejected JWT (see @error), STATUS_PERMISSION for a valid token that was sent
+ * unencrypted, and STATUS_NO_LEADER if this node does not have the state yet. */
 MUST_USE enum status caller_find(const struct request *request, struct view *view,
                                  struct caller *caller, struct error *error);
 
-/* Requests without a token. */
+/* Look up the rights of requests without a token. */
 MUST_USE enum status caller_find_anonymous(struct api_thread *thread, struct view *view,
                                            struct caller *caller);
 
-/* The token of ours that it sends; false: none. */
+/* Get the request's bearer token. Returns false unless it is a Holdfast token ("holdfast_..."). */
 bool caller_token(const struct request *request, struct slice *token);
 
-/* Does it send any, which might be good on a node that knows more? */
+/* True if the request has a bearer token of any kind, valid or not. */
 bool caller_has_token(const struct request *request);
 
 #endif

@@ -6,7 +6,7 @@
 #include "api/access/issuer_origins.h"
 #include "base/text/word_list.h"
 
-/* Beyond those that pages may always send and see. */
+/* Headers that web pages may send and read, in addition to the CORS-safelisted ones. */
 #define REQUEST_HEADERS                                                                            \
     "Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, If-Range, "            \
     "Last-Event-ID, Range, Session-Epoch, Task-Epoch"
@@ -33,7 +33,7 @@ static bool is_origin(struct slice text)
     return true;
 }
 
-/* Browsers send neither a slash at the end nor the usual port. */
+/* Strip trailing slashes and the default port from an origin, as browsers do. */
 static struct slice as_sent(struct slice text)
 {
     static const char *const usual[][2] = {{"http://", ":80"}, {"https://", ":443"}};
@@ -104,7 +104,7 @@ static bool is_preflight(const struct request *request, struct slice *method)
            request_header(request, "access-control-request-method", method);
 }
 
-/* --cors-origin is for reading. */
+/* True if --cors-origin allows the request. That option allows only GET and HEAD. */
 static bool may_read(const struct buffer *origins, const struct request *request,
                      struct slice origin)
 {
@@ -117,9 +117,9 @@ static bool may_read(const struct buffer *origins, const struct request *request
            is_allowed(origins, origin);
 }
 
-/* A browser asks before it sends what a form could not. The answer is the same for every path, so
- * that the page can read the error of a wrong one. Libraries add headers of their own, for tracing
- * or against caches, so all that the page asks for are allowed. */
+/* Replace @response with the CORS preflight response. It is the same for every path, so that the
+ * page can read the error for a wrong path. All requested headers are allowed, because libraries
+ * add their own, for tracing or cache control. */
 static void answer_preflight(const struct request *request, bool may_write,
                              struct response *response)
 {
@@ -132,7 +132,7 @@ static void answer_preflight(const struct request *request, bool may_write,
                     may_write ? ", PUT, POST, PATCH, DELETE" : "");
     response_header(response, "Access-Control-Allow-Headers", "%.*s%s" REQUEST_HEADERS,
                     (int)asked.size, (const char *)asked.data, asked.size > 0 ? ", " : "");
-    /* A browser that has cached the headers sends a POST with them without asking again. */
+    /* Read-only origins must not cache this: the browser would then POST without a preflight. */
     response_header(response, "Access-Control-Max-Age", "%s", may_write ? "600" : "0");
 }
 
@@ -153,7 +153,8 @@ void cors_answer(const struct buffer *origins, const struct request *request,
                         (const char *)origin.data);
         response_header(response, "Access-Control-Expose-Headers", RESPONSE_HEADERS);
     }
-    if (may || response->is_cacheable) { /* What others got must not be taken for this page's. */
+    /* Caches must not serve this response to a different origin. */
+    if (may || response->is_cacheable) {
         response_header(response, "Vary", "Origin");
     }
 }

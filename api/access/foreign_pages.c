@@ -6,15 +6,15 @@
 #include "api/http/problem.h"
 #include "base/text/word_list.h"
 
-/* Some reads are POSTs, and their responses stay hidden from the page. */
+/* A POST that only reads is not a write: the browser hides its response from a foreign page. */
 static bool is_write(const struct request *request)
 {
     return request->method != METHOD_GET && request->method != METHOD_HEAD &&
            request->right != RIGHT_FREE && request->right != RIGHT_READ;
 }
 
-/* Does @host, as in the header Host, name the server of @origin? The node does not know the scheme
- * that the browser used, as a proxy may have ended TLS. */
+/* True if the Host value @host names the server of @origin. The scheme is not compared, because
+ * a proxy may have terminated TLS. */
 static bool is_host_of(struct slice origin, struct slice host)
 {
     bool is_secure = slice_starts_with(origin, slice_of_string("https://"));
@@ -22,7 +22,7 @@ static bool is_host_of(struct slice origin, struct slice host)
     struct slice server;
 
     if (!slice_starts_with(origin, scheme)) {
-        return false; /* Such as "null", of a sandbox or a local file. */
+        return false; /* For example "null", the origin of a sandboxed page or a local file. */
     }
     server = slice_from(origin, scheme.size);
     if (host.size < server.size ||
@@ -33,7 +33,8 @@ static bool is_host_of(struct slice origin, struct slice host)
            slice_equals_string(slice_from(host, server.size), is_secure ? ":443" : ":80");
 }
 
-/* A page cannot send X-Forwarded-Host to another origin without a preflight. */
+/* True if the request is addressed to @origin's own server. X-Forwarded-Host can be trusted
+ * here, because a page cannot send it to another origin without a preflight. */
 static bool is_sent_to(const struct request *request, struct slice origin)
 {
     struct slice hosts;

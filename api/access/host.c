@@ -15,7 +15,7 @@
 #include "raft/model/identity.h"
 
 #define TABLE       "/etc/hosts"
-#define TABLE_BYTES (64u << 10) /* Longer ones are lists of what to block. */
+#define TABLE_BYTES (64u << 10) /* Read at most this much; larger hosts files are blocklists. */
 #define SHOWN_BYTES 100
 
 static bool is_same(struct slice a, struct slice b)
@@ -23,7 +23,7 @@ static bool is_same(struct slice a, struct slice b)
     return a.size == b.size && strncasecmp((const char *)a.data, (const char *)b.data, a.size) == 0;
 }
 
-/* The part behind the last @byte; all, if it has none. */
+/* Return the part of @text after the last @byte, or all of @text if @byte does not occur. */
 static struct slice behind_last(struct slice text, uint8_t byte)
 {
     const uint8_t *last = text.size == 0 ? NULL : memrchr(text.data, byte, text.size);
@@ -31,7 +31,7 @@ static struct slice behind_last(struct slice text, uint8_t byte)
     return last == NULL ? text : slice_from(text, (size_t)(last - text.data) + 1);
 }
 
-/* Without the port, and without the dot that may end a full name. */
+/* Return @host without its port, and without the trailing dot of a fully qualified name. */
 static struct slice name_of(struct slice host)
 {
     struct slice port = behind_last(host, ':');
@@ -47,7 +47,7 @@ static struct slice name_of(struct slice host)
 
 bool host_is_private(struct slice host)
 {
-    /* Reserved by RFC 6761 and RFC 6762, or by ICANN, or left free as so many networks use them. */
+    /* Top-level domains reserved by RFC 6761, RFC 6762 or ICANN, or unassigned and in wide use. */
     static const char *const domains[] = {"localhost", "localdomain", "local",
                                           "internal",  "lan",         "test"};
     struct slice name = name_of(host);
@@ -56,7 +56,7 @@ bool host_is_private(struct slice host)
 
     if (domain.size == name.size || (domain.size > 0 && isdigit(domain.data[0])) ||
         memchr(name.data, ':', name.size) != NULL) {
-        return true; /* One word, 127.0.0.1, or ::1. */
+        return true; /* A single label, or an IPv4 or IPv6 address. */
     }
     for (size_t i = 0; i < sizeof domains / sizeof *domains; i++) {
         is_found = is_found || is_same(domain, slice_of_string(domains[i]));
@@ -64,7 +64,7 @@ bool host_is_private(struct slice host)
     return is_found;
 }
 
-/* Take what ends at one of @ends off @text. */
+/* Return the part of @text before the first character in @ends, and advance @text past both. */
 static struct slice take_until(struct slice *text, const char *ends)
 {
     size_t size = 0;
@@ -86,7 +86,7 @@ bool host_is_in_table(struct slice host, struct slice table)
         struct slice line = take_until(&table, "\n");
         struct slice names = take_until(&line, "#");
 
-        (void)take_until(&names, " \t"); /* The address. */
+        (void)take_until(&names, " \t"); /* Skip the address column. */
         while (names.size > 0) {
             if (is_same(take_until(&names, " \t\r"), name)) {
                 return name.size > 0;
@@ -96,7 +96,8 @@ bool host_is_in_table(struct slice host, struct slice table)
     return false;
 }
 
-/* Whoever resolves names on this machine looks there first, so a stranger's is not led here. */
+/* True if /etc/hosts lists @host. Resolvers read that file before DNS, so an attacker cannot
+ * rebind such a name. */
 static bool is_in_table_of_machine(struct slice host)
 {
     struct buffer table = BUFFER_EMPTY;
@@ -105,7 +106,7 @@ static bool is_in_table_of_machine(struct slice host)
                     host_is_in_table(host, buffer_slice(&table));
 
     if (fd >= 0) {
-        (void)close(fd); /* Only read. */
+        (void)close(fd); /* The file was only read, so errors do not matter. */
     }
     buffer_close(&table);
     return is_there;
@@ -130,7 +131,7 @@ static bool is_member(const struct node_status *status, struct slice host)
 
 static bool is_known(const struct request *request, struct slice host)
 {
-    struct node_status *status = memory_new(sizeof *status); /* Large for a stack. */
+    struct node_status *status = memory_new(sizeof *status); /* Too large for the stack. */
     bool is_good;
 
     node_status(request->thread->node, status);

@@ -1,25 +1,24 @@
-/* Keeps web pages out of nodes that answer without a token.
+/* DNS rebinding protection for nodes that accept requests without a token.
  *
- * The owner of a page can point the page's name to 127.0.0.1. A browser then takes the node on its
- * machine for the page's own server: it sends what the page wants, and lets it read the answers.
- * But it also sends the page's name, in Host. So over loopback, requests without a token need a
- * Host that no stranger can have: an address, a name that cannot be registered, or one of this
- * machine or of a member.
+ * An attacker can point a web page's domain at 127.0.0.1. The browser then treats the local node as
+ * the page's own server, and lets the page send requests and read the responses. But the Host
+ * header still holds that domain. So over loopback, a request without a token needs a Host that an
+ * attacker cannot control: an address, an unregistrable name, or this machine's or a member's name.
  *
- * Early clusters have clients with any Host, so it does not count there
- * (identity_is_early_cluster()). */
+ * The check is skipped in clusters that predate it (identity_is_early_cluster()), because their
+ * clients may send any Host. */
 #ifndef HOLDFAST_API_HOST_H
 #define HOLDFAST_API_HOST_H
 
 #include "api/http/request.h"
 
-/* May the request have what it was allowed, by its Host? If not, it is answered: 403. */
+/* Check the Host header of an authorized request. If it fails, responds 403 and returns false. */
 MUST_USE bool host_allow(struct request *request);
 
-/* Is it an address, or a name that nobody can register? @host: a header's value. Pure. */
+/* True if the Host value @host is an IP address or a name that cannot be publicly registered. */
 bool host_is_private(struct slice host);
 
-/* Has @table, written as /etc/hosts, the name of @host? Pure. */
+/* True if @table, in /etc/hosts format, lists the name in the Host value @host. */
 bool host_is_in_table(struct slice host, struct slice table);
 
 #endif

@@ -9,7 +9,7 @@
 #include "storage/nouns/issuer.h"
 
 struct issuer_origins {
-    uint64_t revision; /* Of the last change of an issuer; 0: there never was one. */
+    uint64_t revision; /* The revision of the last change to any issuer; 0 if there was none. */
     struct buffer list;
 };
 
@@ -35,7 +35,7 @@ static bool add(void *data, const struct issuer_row *row)
     return true;
 }
 
-/* Read them again if an issuer has changed. */
+/* Reload the cached origins if any issuer has changed. */
 static enum status update(struct issuer_origins *origins, struct view *view)
 {
     struct issuers_row issuers;

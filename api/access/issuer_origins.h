@@ -1,6 +1,6 @@
-/* The origins of all issuers: their web pages may call the API (cors.h).
+/* The origins configured for all issuers. Web pages from them may call the API (cors.h).
  *
- * A thread remembers them until an issuer changes, which one small record of the state tells. */
+ * Each thread caches the list, and reloads it when the issuers' summary record changes. */
 #ifndef HOLDFAST_API_ISSUER_ORIGINS_H
 #define HOLDFAST_API_ISSUER_ORIGINS_H
 
@@ -14,8 +14,8 @@ struct issuer_origins;
 struct issuer_origins *issuer_origins_new(void);
 void issuer_origins_free(struct issuer_origins *origins); /* Accepts NULL. */
 
-/* Is @origin, as a browser sends it, one of them? Asks thread->issuer_origins; without these and
- * without a state, none is. */
+/* True if an issuer lists @origin, the value of an Origin header. Returns false if
+ * thread->issuer_origins is NULL or the state cannot be read. */
 bool issuer_origins_have(struct api_thread *thread, struct slice origin);
 
 #endif

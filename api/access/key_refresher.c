@@ -18,42 +18,46 @@
 #include "storage/schema/result.h"
 
 #define TICK_MS      100u
-#define IDLE_TICK_MS 1000u   /* While no issuer has a URL. */
-#define PAUSE_MS     4000u   /* Between two fetches for an issuer: anybody can send bad tokens. */
-#define RETRY_MS     30000u  /* After a failure. */
-#define PERIOD_MS    300000u /* Unless the response has a shorter max-age. */
-#define TIMEOUT_MS   10000u
-#define MAX_JOBS     8u
-#define MAX_MERGES   4u     /* Of one response, while other nodes change the issuer. */
-#define QUIET_MS     60000u /* Between two fetches for key ids that have come only once. */
-#define HEADERS      1024u
-#define REPEATED     3u /* Misses, of which one refused request causes two. */
+#define IDLE_TICK_MS 1000u /* Timer interval while no issuer has a keys_url. */
+/* Minimum interval between fetches for one issuer: any client can trigger one with a bad token. */
+#define PAUSE_MS   4000u
+#define RETRY_MS   30000u  /* Retry delay after a failed fetch. */
+#define PERIOD_MS  300000u /* Refresh interval, unless the response has a shorter max-age. */
+#define TIMEOUT_MS 10000u
+#define MAX_JOBS   8u
+/* Attempts to merge one fetched key set; concurrent issuer updates force retries. */
+#define MAX_MERGES 4u
+/* Minimum interval between fetches that are triggered by key ids seen only once. */
+#define QUIET_MS 60000u
+#define HEADERS  1024u
+/* Signature failures after which a JWT header counts as repeated. One request causes two. */
+#define REPEATED 3u
 
-/* An issuer with a URL. */
+/* The refresh state of an issuer that has a keys_url. */
 struct source {
     struct link link;
     struct buffer name;
     struct buffer url;
     uint64_t created_at_ms;
     uint64_t revision;
-    uint64_t listed_at; /* The last revision of all issuers at which it had a URL. */
+    uint64_t listed_at; /* The last refresher->revision at which the issuer had a keys_url. */
     uint64_t allowed_ms;
     uint64_t due_ms;
     uint64_t quiet_until_ms;
-    bool was_missed;      /* Since its last fetch began. */
-    struct error failure; /* Of its last fetch, or STATUS_OK. */
-    struct job *job;      /* NULL: none is running. */
+    bool was_missed;      /* A signature has failed since the last fetch began. */
+    struct error failure; /* The error of the last fetch, or STATUS_OK. */
+    struct job *job;      /* The running job, or NULL. */
 };
 
-/* A fetch, and the command that may follow it. */
+/* One fetch, and the command that stores the keys if they have changed. */
 struct job {
     struct key_refresher *refresher;
     struct source *source;
-    struct buffer url;  /* With a NUL. */
-    struct buffer keys; /* Empty: there was no well-formed response. */
+    struct buffer url;  /* NUL-terminated. */
+    struct buffer keys; /* The fetched keys; empty if there was no well-formed response. */
     struct key_response response;
     unsigned n_merges;
-    uint64_t wait_ms; /* Until the next job, if this one succeeds. */
+    uint64_t wait_ms; /* Delay until the next job, if this one succeeds. */
     struct key_fetch fetch;
     enum status status;
     struct error error;
@@ -65,18 +69,18 @@ struct job {
 struct key_refresher {
     struct api_thread *thread;
     uv_timer_t timer;
-    uint64_t revision; /* Of all issuers, when they were listed. */
+    uint64_t revision; /* The issuers' summary revision when @sources was last updated. */
     unsigned n_jobs;
-    pthread_mutex_t mutex; /* For changing the sources, and for reading them on other threads. */
+    pthread_mutex_t mutex; /* Held to modify the sources, and to read them from other threads. */
     struct queue sources;
-    /* Recent headers of refused tokens. Those of a new key repeat, and random ones do not. */
+    /* Signature failures by JWT header hash. A new key's header repeats; random ones do not. */
     struct {
         uint32_t hash;
         uint32_t misses;
     } headers[HEADERS];
 };
 
-/* The one after @source, or the first after NULL. */
+/* Return the source after @source, or the first if @source is NULL. Returns NULL at the end. */
 static struct source *next_source(struct key_refresher *refresher, struct source *source)
 {
     struct link *link = source == NULL ? queue_first(&refresher->sources)
@@ -117,8 +121,8 @@ static uint64_t cluster_time_ms(struct key_refresher *refresher)
     return api_node_status(refresher->thread)->time_ms;
 }
 
-/* While a key is about to be removed, fetches come closer and closer: each node can still find the
- * key, and the removal is not late. */
+/* Return half the time until the next marked key in @keys is removed. Fetches thus get more
+ * frequent: each node can still see the key again, and the removal happens on time. */
 static uint64_t wait_for_marks_ms(struct key_refresher *refresher, struct slice keys)
 {
     const uint64_t mark_ms = key_merge_first_mark(keys);
@@ -127,7 +131,7 @@ static uint64_t wait_for_marks_ms(struct key_refresher *refresher, struct slice 
     return mark_ms > now_ms ? (mark_ms - now_ms) / 2 : 0;
 }
 
-/* With the mutex. */
+/* Schedule the next fetch of @source in at most @wait_ms. The caller must hold the mutex. */
 static void make_due_within(struct key_refresher *refresher, struct source *source,
                             uint64_t wait_ms)
 {
@@ -137,9 +141,10 @@ static void make_due_within(struct key_refresher *refresher, struct source *sour
     source->due_ms = due_ms < source->due_ms ? due_ms : source->due_ms;
 }
 
-/* --- A job --- */
+/* --- Fetching and storing keys --- */
 
-/* A well-formed set without a usable key is a failure, but it withdraws the stored keys. */
+/* Parse the response into job->keys. A well-formed set without a usable key fails, but still
+ * yields an empty set, which withdraws the stored keys. */
 static enum status read_response(struct job *job, struct slice text)
 {
     const enum status status = jwt_keys_convert(text, &job->keys, &job->error);
@@ -170,7 +175,7 @@ static void *fetch_keys(void *data)
     return NULL;
 }
 
-/* The next job is due after @wait_ms at the latest. */
+/* Free @job, and schedule the next fetch in at most @wait_ms. */
 static void end_job(struct job *job, uint64_t wait_ms)
 {
     struct key_refresher *refresher = job->refresher;
@@ -200,7 +205,8 @@ static void end_job(struct job *job, uint64_t wait_ms)
 
 static void merge_keys(struct job *job);
 
-/* If the issuer has changed meanwhile, this node has that change by now. */
+/* Handle the result of store_keys(). If a concurrent change to the issuer made it fail, this
+ * node has applied that change by now, so the merge can be retried immediately. */
 static void on_stored(struct message *message)
 {
     struct job *job = CONTAINER_OF(message, struct job, submission.base.message);
@@ -244,7 +250,7 @@ static void store_keys(struct job *job, uint64_t revision, struct slice keys)
     }
 }
 
-/* Until the next fetch, if @keys are the stored ones. */
+/* Return the delay until the next regular fetch, given that @keys is the stored key set. */
 static uint64_t usual_wait_ms(struct job *job, struct slice keys)
 {
     const uint64_t period_ms =
@@ -254,7 +260,7 @@ static uint64_t usual_wait_ms(struct job *job, struct slice keys)
     return marks_ms < period_ms ? marks_ms : period_ms;
 }
 
-/* The response is merged with the issuer as it is now, unless that has another URL. */
+/* Merge the response with the issuer's current keys, unless its keys_url has changed since. */
 static void merge_keys(struct job *job)
 {
     struct api_thread *thread = job->refresher->thread;
@@ -274,7 +280,7 @@ static void merge_keys(struct job *job)
     if (merged.size == 0) {
         end_job(job, job->wait_ms);
     } else if (api_node_status(thread)->leader_id == 0) {
-        end_job(job, PAUSE_MS); /* The cluster time of the marks may be wrong. */
+        end_job(job, PAUSE_MS); /* Without a leader, the keys' removal times may be wrong. */
     } else {
         store_keys(job, row.revision, buffer_slice(&merged));
     }
@@ -296,7 +302,7 @@ static void on_fetched(struct message *message)
     merge_keys(job);
 }
 
-/* take_due() has given @source its job. */
+/* Start the fetch for source->job, which take_due() has allocated. */
 static void start_job(struct key_refresher *refresher, struct source *source)
 {
     struct job *job = source->job;
@@ -321,7 +327,8 @@ static void start_job(struct key_refresher *refresher, struct source *source)
 
 /* --- Scheduling --- */
 
-/* A new issuer or URL is due, so that a wrong URL shows before the provider rotates. */
+/* Update the source for @row. A new issuer or URL is fetched immediately, so that a wrong URL is
+ * noticed before the provider rotates its keys. */
 static bool on_row(void *data, const struct issuer_row *row)
 {
     struct key_refresher *refresher = data;
@@ -367,7 +374,8 @@ static enum status list_sources(struct key_refresher *refresher, struct view *vi
     return view_all_issuers(view, on_row, refresher);
 }
 
-/* Of the due sources, the one whose last fetch is oldest, or NULL. Removes those that are gone. */
+/* Return the due source whose last fetch is oldest, with a new job, or NULL. Also removes the
+ * sources of issuers that were deleted or no longer have a keys_url. */
 static struct source *take_due(struct key_refresher *refresher)
 {
     uint64_t now_ms = api_now_ms(refresher->thread);
@@ -401,7 +409,7 @@ static struct source *take_due(struct key_refresher *refresher)
 
 static void start_due_jobs(struct key_refresher *refresher, struct view *view)
 {
-    enum status status = list_sources(refresher, view); /* The store itself reports damage. */
+    enum status status = list_sources(refresher, view); /* The store logs corruption itself. */
     struct source *source;
 
     while (status == STATUS_OK && refresher->n_jobs < MAX_JOBS &&
@@ -423,7 +431,7 @@ static void on_tick(uv_timer_t *timer)
                          next_source(refresher, NULL) == NULL ? IDLE_TICK_MS : TICK_MS, 0) == 0);
 }
 
-/* --- The interface --- */
+/* --- Public functions --- */
 
 struct key_refresher *key_refresher_new(struct api_thread *thread)
 {

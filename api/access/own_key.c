@@ -11,8 +11,8 @@
 #include "storage/nouns/idempotency.h"
 #include "storage/schema/feature.h"
 
-/* Nodes of earlier feature levels store all keys without a token as they are. A request that is
- * repeated during or after an upgrade must still find its answer. */
+/* True if an anonymous @key must stay unhashed, as it did below FEATURE_LEVEL_USER_PRIVACY: a
+ * request that is retried during or after an upgrade must still find its stored response. */
 static bool is_of_earlier_level(struct view *view, struct slice ns, struct slice key)
 {
     struct idempotency_record record;
@@ -22,7 +22,7 @@ static bool is_of_earlier_level(struct view *view, struct slice ns, struct slice
     if (feature_level_read(view->txn, &level) == STATUS_OK && level < FEATURE_LEVEL_USER_PRIVACY) {
         return true;
     }
-    /* Only answers from before that level are not counted. */
+    /* is_counted is false only in responses that were stored before that feature level. */
     return view_namespace(view, ns, &row) == STATUS_OK &&
            idempotency_find(view->txn, row.id, key, view->state->time_ms, &record) == STATUS_OK &&
            !record.is_counted;
@@ -37,11 +37,11 @@ static bool stays_as_sent(const struct request *request, struct slice key)
         return key.size == 0;
     }
     if (!grammar_is_hashed_key(key) || request->right == RIGHT_ADMIN) {
-        return true; /* Nothing is hidden from an admin. */
+        return true; /* An admin may see all stored responses anyway. */
     }
     view = reads_view_begin(request->thread->reads);
     if (view == NULL) {
-        return false; /* It is logged, and the hash is safe. */
+        return false; /* The error is already logged, and hashing the key is the safe choice. */
     }
     stays = is_of_earlier_level(view, request->ns, key);
     reads_view_end(request->thread->reads);
@@ -58,14 +58,14 @@ static struct slice hash_with_caller(const struct request *request, struct slice
     buffer_append(&owned, request->caller, request->caller_size);
     buffer_append_byte(&owned, 0);
     buffer_append_slice(&owned, key);
-    (void)SHA256(owned.data, owned.size, hash); /* Gives @hash. */
+    (void)SHA256(owned.data, owned.size, hash); /* Only returns @hash. */
     buffer_close(&owned);
     hex_text(hash, sizeof hash, text);
     return arena_copy(arena, slice_of_string(text));
 }
 
-/* The thread's status can be 100 ms old. Asking the state, too, means that only the commands that
- * are under way when the level rises are refused as outdated. */
+/* True at FEATURE_LEVEL_ORDERED_KEYS or above. The thread's cached level can be 100 ms old, so
+ * the state is checked too: then an upgrade rejects only in-flight commands as outdated. */
 static bool orders_keys(struct api_thread *thread)
 {
     unsigned level = api_feature_level(thread);
@@ -76,10 +76,10 @@ static bool orders_keys(struct api_thread *thread)
     }
     view = reads_view_begin(thread->reads);
     if (view == NULL) {
-        return false; /* It is logged, and execution refuses the command if that is wrong. */
+        return false; /* Already logged. If this guess is wrong, execution rejects the command. */
     }
     if (feature_level_read(view->txn, &level) != STATUS_OK) {
-        level = FEATURE_LEVEL_FIRST; /* Likewise. */
+        level = FEATURE_LEVEL_FIRST; /* Execution rejects the command if this guess is wrong. */
     }
     reads_view_end(thread->reads);
     return level >= FEATURE_LEVEL_ORDERED_KEYS;

@@ -1,9 +1,9 @@
-/* Idempotency keys belong to their sender: nobody gets the stored answer of another, or uses up
- * another's key.
+/* Scopes idempotency keys to their caller, so that no caller can read another's stored response or
+ * use up another's key.
  *
- * The key of a token or a user is stored as a SHA-256 of the sender's name and the key. A key
- * without a token is stored as it is, unless it looks like such a hash. A hash has no order, so
- * the command also gets the time of a key that is a UUID of version 7 (nouns/idempotency.h). */
+ * An authenticated caller's key is stored as the SHA-256 of the caller's name and the key. An
+ * anonymous key is stored unchanged, unless it looks like such a hash. Hashing loses the time order
+ * of UUIDv7 keys, so the command also carries the key's timestamp (nouns/idempotency.h). */
 #ifndef HOLDFAST_API_OWN_KEY_H
 #define HOLDFAST_API_OWN_KEY_H
 
@@ -11,7 +11,7 @@
 #include "api/http/request.h"
 #include "storage/schema/command.h"
 
-/* Give @command the Idempotency-Key @key as the state stores it: as it is, or a text in @arena. */
+/* Set the idempotency key of @command to @key itself, or to its hash, allocated in @arena. */
 void own_key_set(const struct request *request, struct slice key, struct arena *arena,
                  struct command *command);
 

@@ -10,13 +10,13 @@
 
 #define BITS 128u
 
-/* As address_as_ipv6() gives it. */
+/* An IP prefix. IPv4 networks are mapped into IPv6, as by address_as_ipv6(). */
 struct network {
     struct in6_addr address;
     unsigned bits;
 };
 
-/* Decimal digits that say a number up to @most. */
+/* Parse a decimal prefix length. Returns false if it is malformed or above @most. */
 static bool read_bits(const char *text, unsigned most, unsigned *bits)
 {
     char *end;

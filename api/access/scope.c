@@ -28,7 +28,7 @@ static bool has_items(const struct request *request, enum right needed, struct s
                                                      request->ns, scope_user(request), prefix);
 }
 
-/* Does the user have this right for own sessions? */
+/* True if the caller is a user with the right @needed for their own sessions. */
 static bool has_own(const struct request *request, enum right needed)
 {
     return scope_user(request).size > 0 &&
@@ -40,7 +40,7 @@ static bool is_own(const struct request *request, struct slice user_id)
     return has_own(request, RIGHT_READ) && slice_equals(user_id, scope_user(request));
 }
 
-/* What is wrong with the token may be the real cause. */
+/* Reject with 403. Any problem with the token is reported first: it may be the real cause. */
 static enum status refuse(struct input *input, const char *detail)
 {
     const struct buffer *fault = &input->request->token_fault;
@@ -133,7 +133,8 @@ enum status scope_preconditions(struct input *input, const struct preconditions 
                : refuse(input, "Task-Epoch requires permission to write to the entire namespace");
 }
 
-/* The user_id that a session or an item gets. @is_new: without one it gets the default. */
+/* Check that a write keeps or sets @user_id to the caller's id. If @is_new and the field is not
+ * set, it defaults to the caller's id. */
 static bool take_user(const struct request *request, bool is_new, struct text_field *user_id)
 {
     if (user_id->kind == FIELD_SET) {
@@ -168,7 +169,7 @@ static bool take_session(const struct request *request, struct slice id,
     return has_own(request, is_reading(operation) ? RIGHT_READ : RIGHT_WRITE);
 }
 
-/* What is not named here is not for who has rights for a part only. */
+/* Deny by default: partial rights allow only the operations handled here. */
 static bool take_operation(const struct request *request, struct operation *operation)
 {
     if (is_reading(operation) &&

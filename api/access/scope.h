@@ -1,7 +1,6 @@
-/* What a request may touch if its rights are for a part of the namespace only: items whose keys
- * begin in a certain way, and the sessions of one user. access.h lets it pass where the route is
- * open to such requests (in_part), and whoever serves it asks here. Others may touch all that there
- * is. */
+/* Enforces partial rights, which cover only the items under certain key prefixes, or one user's
+ * sessions. access.h admits such callers on routes marked in_part, whose handlers must then use
+ * these checks. Callers with rights for the whole namespace pass all of them. */
 #ifndef HOLDFAST_API_SCOPE_H
 #define HOLDFAST_API_SCOPE_H
 
@@ -10,40 +9,43 @@
 #include "storage/schema/tasks/rows.h"
 #include "storage/state/view.h"
 
-/* Is it a user's, by the token of an issuer? */
+/* True if the caller is an end user, authenticated by an issuer's JWT. */
 bool scope_is_user(const struct request *request);
-/* His id; empty: it is nobody's. */
+/* Return the caller's user id; empty if the caller is not a user or the JWT has no id. */
 struct slice scope_user(const struct request *request);
 
-/* May it read all items whose keys begin with @prefix, or the one with this key? Else refuses. */
+/* Reject the request unless it may read all items under @prefix, or the item with that key. */
 MUST_USE enum status scope_items(struct input *input, struct slice prefix);
 
-/* Lists of sessions have to be for the user. */
+/* With partial rights, reject a session list unless its filter @user_id is the caller's id. */
 MUST_USE enum status scope_sessions(struct input *input, struct slice user_id);
 
-/* The same for what changes: @prefix is that of resources. Without one it gets that of sessions, if
- * these are all that the request may see. */
+/* With partial rights, reject a change feed unless @prefix (a resource path) and @user_id limit
+ * it to what the caller may read. An empty @prefix becomes "sessions/" if @user_id is the
+ * caller. */
 MUST_USE enum status scope_changes(struct input *input, struct slice *prefix, struct slice user_id);
 
-/* view_session(), to which the sessions of others are not there, and never were. Nor are own ones
- * without the right that is @needed. */
+/* Like view_session(), but with partial rights, other users' sessions are STATUS_NOT_FOUND, even
+ * deleted ones. So are the caller's own sessions if it lacks the right @needed. */
 MUST_USE enum status scope_view_session(const struct request *request, enum right needed,
                                         struct view *view, uint64_t namespace_id, struct slice id,
                                         struct session_row *row);
-/* For who looks again later: whose session it has to be; nothing if anybody's will do. */
+/* With partial rights, append the caller's id to @user_id, for a stream's later ownership checks.
+ */
 void scope_remember_user(const struct request *request, struct buffer *user_id);
 
-/* May that user be told of @task, which names @session? Not if it is another user's, or may have
- * been for an earlier session with the same id. */
+/* True if @user_id (empty for full rights) may see @task, which refers to @session. False if the
+ * task is another user's, or may belong to an earlier session with the same id. */
 bool scope_may_see_task(struct slice user_id, const struct session_row *session,
                         const struct task_row *task);
 
-/* Refuses Task-Epoch, which would tell about the tasks of others. */
+/* With partial rights, reject Task-Epoch, which would reveal the state of other users' tasks. */
 MUST_USE enum status scope_preconditions(struct input *input,
                                          const struct preconditions *preconditions);
 
-/* May it do all that is in @command? Else refuses. New sessions and items below {sub} become the
- * user's, and other sessions get the condition that they are. */
+/* Reject @command unless the caller's rights cover all its operations. With partial rights, new
+ * sessions and items under {sub} get the caller's user_id, and operations on sessions get the
+ * precondition that the caller owns the session. */
 MUST_USE enum status scope_command(struct input *input, struct command *command);
 
 #endif
