@@ -13,7 +13,7 @@
 #include "base/os/thread.h"
 
 #define LOOK_MS    10000u
-#define AGAIN_MS   1000u /* Between two files that are written one after the other. */
+#define AGAIN_MS   1000u /* Retry interval after a failed reload: the pair may be half replaced. */
 #define MOST_BYTES (1u << 20)
 
 struct texts {
@@ -28,12 +28,12 @@ struct certificate_files {
     pthread_t thread;
     pthread_mutex_t mutex;
     pthread_cond_t condition;
-    /* With the mutex: */
+    /* Guarded by the mutex: */
     bool is_closing;
     struct certificate *certificate;
-    char why[ERROR_MAX_TEXT]; /* The files are of no use now; "": they are. */
-    /* Of who looks: */
-    struct texts texts; /* Of the files, as they were when they were taken. */
+    char why[ERROR_MAX_TEXT]; /* Why the files on disk are unusable; "" if they are valid. */
+    /* Used only by the reloading thread, once it has started: */
+    struct texts texts; /* The file contents that the current certificate was loaded from. */
 };
 
 static void forget(struct texts *texts)
@@ -93,7 +93,7 @@ enum status certificate_files_check(const char *certificate, const char *key, st
     return status;
 }
 
-/* --- Looking --- */
+/* --- Reloading --- */
 
 static void warn_of_readers(const struct certificate_files *files)
 {
@@ -107,7 +107,7 @@ static void warn_of_readers(const struct certificate_files *files)
     }
 }
 
-/* Takes @texts and @certificate. */
+/* Make @certificate the current one. Takes ownership of @texts and @certificate. */
 static void replace(struct certificate_files *files, struct texts *texts,
                     struct certificate *certificate)
 {
@@ -153,14 +153,14 @@ static void set_reason(struct certificate_files *files, const char *why)
 
     CHECK(pthread_mutex_lock(&files->mutex) == 0);
     is_new = strcmp(files->why, why) != 0;
-    (void)snprintf(files->why, sizeof files->why, "%s", why); /* Fits. */
+    (void)snprintf(files->why, sizeof files->why, "%s", why); /* Cannot be truncated. */
     CHECK(pthread_mutex_unlock(&files->mutex) == 0);
     if (is_new && why[0] != '\0') {
         log_warn("tls", "still serving the last valid certificate: %s", why);
     }
 }
 
-/* False: it is closing. */
+/* Sleep for @ms. Returns false, without waiting further, if @files is being closed. */
 static bool rest(struct certificate_files *files, unsigned ms)
 {
     uint64_t until_ns = clock_ns() + (uint64_t)ms * 1000000;
@@ -194,7 +194,7 @@ static void *run(void *data)
     return NULL;
 }
 
-/* --- Their life --- */
+/* --- Opening, closing and accessors --- */
 
 enum status certificate_files_open(const struct certificate_files_options *options,
                                    struct certificate_files **files, struct error *error)
@@ -212,7 +212,7 @@ enum status certificate_files_open(const struct certificate_files_options *optio
         status = thread_start(&opened->thread, "certificates", run, opened, error);
     }
     if (status != STATUS_OK) {
-        opened->is_closing = true; /* There is no thread. */
+        opened->is_closing = true; /* No thread was started, so there is none to join. */
         certificate_files_close(opened);
         return status;
     }

@@ -1,6 +1,6 @@
-/* The files of --tls-cert and --tls-key. A thread looks at them all the time, as whoever renews
- * certificates replaces them while the node runs. What does not fit together, or is not complete,
- * changes nothing: the last pair stays, and the log says why. */
+/* Loads the --tls-cert and --tls-key files. A thread polls them, because renewal replaces them
+ * while the node runs. If the new files are incomplete or do not match, the last valid pair stays
+ * in use and the reason is logged. */
 #ifndef HOLDFAST_API_CERTIFICATE_FILES_H
 #define HOLDFAST_API_CERTIFICATE_FILES_H
 
@@ -9,25 +9,25 @@
 struct certificate_files;
 
 struct certificate_files_options {
-    const char *certificate; /* PEM; through symbolic links. */
+    const char *certificate; /* Path of a PEM file. Symbolic links are followed. */
     const char *key;
-    unsigned look_ms; /* How often; 0: every 10 s. */
+    unsigned look_ms; /* Polling interval; 0 for the default of 10 s. */
 };
 
-/* Can both be read, and do they fit together? STATUS_INVALID, STATUS_PERMISSION, STATUS_NOT_FOUND,
- * STATUS_IO: says which file, and why. */
+/* Check that both files are readable and that the key matches the certificate. Fails with
+ * STATUS_INVALID, STATUS_PERMISSION, STATUS_NOT_FOUND or STATUS_IO; @error names the file. */
 MUST_USE enum status certificate_files_check(const char *certificate, const char *key,
                                              struct error *error);
 
-/* The same, and keep looking. */
+/* Load the files and start polling them. Fails like certificate_files_check(). */
 MUST_USE enum status certificate_files_open(const struct certificate_files_options *options,
                                             struct certificate_files **files, struct error *error);
 void certificate_files_close(struct certificate_files *files); /* Accepts NULL. */
 
-/* Any thread: the last pair that was good, to be released. */
+/* Return the last valid certificate with its key. The caller must release it. Any thread. */
 struct certificate *certificate_files_get(struct certificate_files *files);
 
-/* Any thread: true if what the files hold now is of no use, with the reason in @why. */
+/* True if the files currently on disk are unusable, with the reason in @why. Any thread. */
 bool certificate_files_is_unusable(struct certificate_files *files, char why[ERROR_MAX_TEXT]);
 
 #endif

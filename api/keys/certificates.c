@@ -13,30 +13,29 @@
 #include "base/net/certificate.h"
 #include "base/os/clock.h"
 
-#define DAY_S     86400
-#define WARN_DAYS 14
-#define MAX_SIGNED                                                                                 \
-    64u /* Of each name and address that clients use; the others are signed anew.                  \
-         */
+#define DAY_S      86400
+#define WARN_DAYS  14
+#define MAX_SIGNED 64u /* Size of the LRU cache of issued certificates. */
 
-/* The names that a certificate is for, "" if there are fewer. */
+/* The host name that a client requested (SNI) and the local address that it connected to. Each
+ * is "" if unknown. */
 struct names {
     char asked[ADDRESS_HOST_BYTES + 1];
     char reached[ADDRESS_HOST_BYTES + 1];
 };
 
 struct signed_certificate {
-    struct certificate *certificate; /* NULL: this place is free. */
+    struct certificate *certificate; /* NULL if this cache slot is free. */
     struct names names;
-    unsigned version; /* Of the authority. */
+    unsigned version; /* The version of the authority that signed the certificate. */
     int64_t made_s;
-    uint64_t used; /* The order in which they were. */
+    uint64_t used; /* Sequence number of the last use, for LRU eviction. */
 };
 
 struct certificates {
-    struct certificate_files *files; /* NULL: none. */
+    struct certificate_files *files; /* NULL without --tls-cert. */
     struct authority_file *authority;
-    char advertised[ADDRESS_HOST_BYTES + 1]; /* "": none. */
+    char advertised[ADDRESS_HOST_BYTES + 1]; /* The advertised API host; "" if there is none. */
     struct server_names given;
     pthread_mutex_t mutex;
     uint64_t uses;
@@ -57,7 +56,7 @@ static struct names find_names(const char *asked, const struct sockaddr *reached
     return names;
 }
 
-/* --- Those that the authority signs --- */
+/* --- Certificates issued by the cluster's authority --- */
 
 static void add_once(const char **list, unsigned *n, const char *name)
 {
@@ -75,7 +74,7 @@ static struct certificate *sign(const struct certificates *certificates,
                                 const struct authority *authority, const struct names *names,
                                 int64_t now_s)
 {
-    /* Published ports of containers, and tunnels, lead here from the client's own machine. */
+    /* Always include localhost: clients use it with tunnels and published container ports. */
     const char *const always[] = {names->asked, names->reached, certificates->advertised,
                                   "localhost",  "127.0.0.1",    "::1"};
     const char *used[sizeof always / sizeof *always + SERVER_NAMES_MAX];
@@ -90,7 +89,7 @@ static struct certificate *sign(const struct certificates *certificates,
     return authority_certify(authority, used, n, now_s);
 }
 
-/* With the mutex. */
+/* Find a cached certificate that is less than a day old. The caller must hold the mutex. */
 static struct signed_certificate *find_signed(struct certificates *certificates,
                                               const struct names *names, unsigned version,
                                               int64_t now_s)
@@ -123,7 +122,7 @@ static struct certificate *get_signed(struct certificates *certificates, const s
     return certificate;
 }
 
-/* In the place of the one that was not used for longest. */
+/* Add @made to the cache, evicting the least recently used certificate. */
 static void keep_signed(struct certificates *certificates, const struct signed_certificate *made)
 {
     struct signed_certificate *place = &certificates->made[0];
@@ -158,7 +157,7 @@ static struct certificate *choose_signed(struct certificates *certificates,
     return made.certificate;
 }
 
-/* --- The choice --- */
+/* --- Choosing the certificate for a client --- */
 
 static struct authority *get_authority(struct certificates *certificates)
 {
@@ -183,7 +182,8 @@ static bool is_for_unsent(const struct certificate *own, const char *name)
     return server_names_may_be_unsent(name) && certificate_is_for(own, name);
 }
 
-/* A client that sends no name may have used any of those that clients do not send. */
+/* True if the --tls-cert certificate @own suits the client. Without SNI, the client may have
+ * used any name that some clients omit from SNI, so any such name in @own is enough. */
 static bool is_wanted(const struct certificates *certificates, const struct certificate *own,
                       const struct names *names)
 {
@@ -211,11 +211,12 @@ struct certificate *certificates_choose(struct certificates *certificates, const
     if (own != NULL && is_wanted(certificates, own, &names)) {
         return own;
     }
-    /* Before the authority: if that changes now, its next client finds another version. */
+    /* Read the version first, so a concurrent key change makes the cache entry outdated, instead
+     * of caching a certificate from the old authority under the new version. */
     version = certificates->authority == NULL ? 0 : authority_file_version(certificates->authority);
     authority = get_authority(certificates);
     if (authority == NULL) {
-        return own; /* The client decides whether it is good enough. */
+        return own; /* Possibly for the wrong name; the client decides whether to accept it. */
     }
     made = choose_signed(certificates, authority, version, &names);
     authority_release(authority);
@@ -223,7 +224,7 @@ struct certificate *certificates_choose(struct certificates *certificates, const
     return made;
 }
 
-/* --- Watching --- */
+/* --- Monitoring --- */
 
 bool certificates_end_s(struct certificates *certificates, int64_t *end_s)
 {
@@ -272,7 +273,7 @@ const char *certificates_warning_code(enum certificates_warning warning)
     return warning == CERTIFICATES_WARNING_EXPIRES ? "certificate-expires" : "certificate-unusable";
 }
 
-/* --- Their life --- */
+/* --- Opening and closing --- */
 
 static void set_advertised(struct certificates *certificates, const char *advertised)
 {

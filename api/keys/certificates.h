@@ -1,7 +1,7 @@
-/* Which certificate a client gets: that of --tls-cert, if it asks for a name in it, or asks for
- * none and has reached an address in it. All others get one that the cluster's authority signs for
- * the name that they ask for, the address that they reached, localhost and --tls-names, so that
- * ca.pem is enough for any of them. Any thread, but for opening and closing. */
+/* Chooses the TLS certificate for a client. The --tls-cert certificate is used if it covers the
+ * name in SNI or, without SNI, the local address or an address or dotless name in --tls-names.
+ * Otherwise the cluster's authority issues one for the SNI name, the local address, localhost and
+ * --tls-names, so that any client can verify it with ca.pem. Thread-safe, except open and close. */
 #ifndef HOLDFAST_API_CERTIFICATES_H
 #define HOLDFAST_API_CERTIFICATES_H
 
@@ -15,45 +15,45 @@ struct certificate;
 struct certificates;
 
 struct certificates_options {
-    const char *certificate_file; /* --tls-cert and --tls-key; NULL: neither. */
+    const char *certificate_file; /* --tls-cert and --tls-key; NULL if they are not set. */
     const char *key_file;
-    unsigned look_ms;                 /* How often they are looked at; 0: every 10 s. */
-    struct authority_file *authority; /* Borrowed. NULL: this cluster has none. */
-    const char *advertised;           /* HOST:PORT at which others reach this node, or NULL. */
+    unsigned look_ms;                 /* File polling interval; 0 for the default of 10 s. */
+    struct authority_file *authority; /* Borrowed. NULL if the cluster has no authority. */
+    const char *advertised;           /* The node's advertised API address (HOST:PORT), or NULL. */
     const char *names;                /* --tls-names, or NULL. */
 };
 
-/* As certificate_files_open() and server_names_parse(). */
+/* Fails with the errors of certificate_files_open() and server_names_parse(). */
 MUST_USE enum status certificates_open(const struct certificates_options *options,
                                        struct certificates **certificates, struct error *error);
 void certificates_close(struct certificates *certificates); /* Accepts NULL. */
 
-/* Is there any, at the moment? */
+/* True if the node can currently serve TLS: it has --tls-cert or an authority. */
 bool certificates_are_there(struct certificates *certificates);
 
-/* Does the cluster have an authority, as far as this node knows? Accepts NULL. */
+/* True if this node knows the cluster's certificate authority. Accepts NULL. */
 bool certificates_have_authority(struct certificates *certificates);
 
-/* For a client that asks for @name ("": none), which may be anything, and has reached @reached. To
- * be released; NULL: there is none. */
+/* Return the certificate for a client that sent the unvalidated SNI @name ("" if none) and
+ * connected to the local address @reached, or NULL if there is none. The caller must release it. */
 struct certificate *certificates_choose(struct certificates *certificates, const char *name,
                                         const struct sockaddr *reached);
 
-/* --- For who watches the node; all accept NULL --- */
+/* --- Monitoring. These functions accept NULL for @certificates. --- */
 
-/* When the one in --tls-cert expires, in seconds since 1970; false: there is none. */
+/* Get the expiry of the --tls-cert certificate, in Unix seconds. False without --tls-cert. */
 bool certificates_end_s(struct certificates *certificates, int64_t *end_s);
 
 enum certificates_warning {
-    CERTIFICATES_WARNING_EXPIRES,  /* The one in --tls-cert does soon, or did. */
-    CERTIFICATES_WARNING_UNUSABLE, /* What its files hold now is of no use. */
+    CERTIFICATES_WARNING_EXPIRES,  /* The --tls-cert certificate expires soon, or has expired. */
+    CERTIFICATES_WARNING_UNUSABLE, /* The files on disk are unreadable, invalid or mismatched. */
     CERTIFICATES_WARNINGS
 };
 
-/* True if it is so at @now_s, with a sentence in @text. */
+/* True if @warning applies at @now_s; its message is then written to @text. */
 bool certificates_warn(struct certificates *certificates, enum certificates_warning warning,
                        int64_t now_s, char text[ERROR_MAX_TEXT]);
-/* The word for programs: "certificate-expires", ... */
+/* The machine-readable code of @warning, such as "certificate-expires". */
 const char *certificates_warning_code(enum certificates_warning warning);
 
 #endif

@@ -25,12 +25,12 @@ const struct jwk_curve jwk_curves[] = {
 
 struct jwk_algorithm {
     const char *name;
-    const struct jwk_curve *curve; /* NULL: RSA. */
-    const char *digest;            /* NULL: the curve has its own. */
+    const struct jwk_curve *curve; /* NULL for RSA. */
+    const char *digest;            /* NULL for EdDSA, where the curve determines the digest. */
     bool is_pss;
 };
 
-/* RFC 9864 gives EdDSA a second name for each curve. */
+/* Besides "EdDSA", RFC 9864 defines an algorithm name for each Edwards curve. */
 static const struct jwk_algorithm algorithms[] = {
     {"RS256", NULL, "SHA256", false},
     {"RS384", NULL, "SHA384", false},
@@ -63,7 +63,7 @@ static bool is_ecdsa(const struct jwk_curve *curve)
     return curve != NULL && strcmp(curve->type, "EC") == 0;
 }
 
-/* --- Members --- */
+/* --- JSON members --- */
 
 static struct slice text_of(const json_t *string)
 {
@@ -75,7 +75,8 @@ static bool is_text(const json_t *value, const char *text)
     return json_is_string(value) && slice_equals_string(text_of(value), text);
 }
 
-/* Some issuers write the members that a key does not have as null, "" or []. */
+/* Return the member @name, or NULL if it is absent. Some issuers write absent members as null,
+ * "" or [], so those count as absent too. */
 static const json_t *find_member(const json_t *object, const char *name)
 {
     const json_t *value = json_object_get(object, name);
@@ -86,8 +87,8 @@ static const json_t *find_member(const json_t *object, const char *name)
     return is_empty ? NULL : value;
 }
 
-/* The standard demands base64url without padding. Issuers also publish it with padding, with line
- * breaks, and in the other alphabet. False: the member is missing, or is none of these. */
+/* Decode the member @name. The standard requires base64url without padding, but issuers also use
+ * padding, line breaks and plain base64. Returns false if it is missing or cannot be decoded. */
 static bool read_bytes(const json_t *object, const char *name, struct buffer *bytes)
 {
     struct slice text = text_of(json_object_get(object, name));
@@ -119,7 +120,8 @@ static BIGNUM *number_of(struct slice bytes)
     return number;
 }
 
-/* NULL: as read_bytes(). Zeros in front, which some issuers add or drop, do not matter. */
+/* Decode a big-endian integer; NULL if read_bytes() fails. Leading zeros, which some issuers add
+ * or drop, do not matter. */
 static BIGNUM *read_number(const json_t *object, const char *name)
 {
     struct buffer bytes = BUFFER_EMPTY;
@@ -154,9 +156,9 @@ uint64_t jwk_fingerprint(const json_t *object)
     return hash;
 }
 
-/* --- A key from its numbers --- */
+/* --- Building an OpenSSL key from JWK parameters --- */
 
-/* Takes @builder. NULL: OpenSSL does not accept the numbers. */
+/* Build a public key and free @builder. Returns NULL if OpenSSL rejects the parameters. */
 static EVP_PKEY *make_key(const char *type, OSSL_PARAM_BLD *builder)
 {
     OSSL_PARAM *parameters = OSSL_PARAM_BLD_to_param(builder);
@@ -186,7 +188,7 @@ static const char *read_rsa(const json_t *object, struct jwk *key)
         reason = "RSA keys must have 2048 to 8192 bits";
     } else if (!BN_is_odd(exponent) || BN_is_one(exponent) ||
                BN_num_bytes(exponent) > MAX_E_BYTES) {
-        reason = "its \"e\" is not a valid RSA exponent"; /* With 1, anybody can sign. */
+        reason = "its \"e\" is not a valid RSA exponent"; /* e = 1 would allow forged signatures. */
     } else {
         OSSL_PARAM_BLD *builder = OSSL_PARAM_BLD_new();
 
@@ -259,7 +261,7 @@ static const char *read_numbers(const json_t *object, struct jwk *key)
                                                        : "its \"kty\" is not RSA, EC or OKP";
 }
 
-/* --- What a key is for --- */
+/* --- Key usage: "use", "key_ops" and "alg" --- */
 
 static bool has_operation(const json_t *operations, const char *name)
 {
@@ -333,7 +335,7 @@ bool jwk_knows(struct slice algorithm)
     return one->name != NULL;
 }
 
-/* Only RSA keys have several algorithms. */
+/* The key's own "alg" matters only for RSA: the other key types have just one algorithm. */
 bool jwk_fits(const struct jwk *key, struct slice algorithm)
 {
     const struct jwk_algorithm *found = find_algorithm(key->curve, algorithm);
@@ -342,7 +344,7 @@ bool jwk_fits(const struct jwk *key, struct slice algorithm)
            (key->curve != NULL || key->algorithm == NULL || key->algorithm == found);
 }
 
-/* A token has the two numbers of ECDSA side by side (RFC 7518, 3.4), and OpenSSL needs DER. */
+/* Convert an ECDSA signature from the JWT form, r followed by s (RFC 7518, 3.4), to DER. */
 static void append_der(struct slice numbers, struct buffer *der)
 {
     ECDSA_SIG *signature = ECDSA_SIG_new();

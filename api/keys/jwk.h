@@ -1,7 +1,7 @@
-/* One public key of an issuer (RFC 7517), and the signatures that it can verify (RFC 7518, 8037).
+/* One public key (JWK, RFC 7517) of an issuer, and signature verification (RFC 7518, 8037).
  *
- * The key decides which algorithms a token may name: the one in its "alg", or else those that fit
- * its type and curve. A key never changes after jwk_read(); any thread. */
+ * The key determines which algorithms a token may use: the key's "alg" if it has one, or else those
+ * for its type and curve. A key is immutable after jwk_read(), so any thread may use it. */
 #ifndef HOLDFAST_API_JWK_H
 #define HOLDFAST_API_JWK_H
 
@@ -13,13 +13,13 @@
 #define JWK_ALGORITHMS "RS, PS and ES with 256, 384 or 512, and EdDSA" /* For messages. */
 #define JWK_CURVES     "P-256, P-384, P-521, Ed25519 or Ed448"
 
-#define JWK_CURVE_BYTES 66u /* The largest size of a curve. */
+#define JWK_CURVE_BYTES 66u /* The largest coordinate size of any curve (P-521). */
 
 struct jwk_curve {
-    const char *type;  /* "kty" */
-    const char *name;  /* "crv" */
-    const char *group; /* OpenSSL's name. */
-    size_t size;       /* Of a coordinate, in bytes. */
+    const char *type;  /* The JWK member "kty". */
+    const char *name;  /* The JWK member "crv". */
+    const char *group; /* OpenSSL's name for the curve. */
+    size_t size;       /* The size of one coordinate, in bytes. */
 };
 
 extern const struct jwk_curve jwk_curves[]; /* Ends with {0}. */
@@ -29,27 +29,27 @@ struct jwk {
     struct buffer id;
     uint64_t fingerprint;
     /* Private. */
-    const struct jwk_curve *curve;         /* NULL: RSA. */
-    const struct jwk_algorithm *algorithm; /* NULL: any that fits. */
+    const struct jwk_curve *curve;         /* NULL for an RSA key. */
+    const struct jwk_algorithm *algorithm; /* NULL if the key has no "alg". */
     EVP_PKEY *key;
 };
 
-/* The name of a member that only a private or secret key has; NULL: @object has none. */
+/* Return the name of a member of @object that holds private or secret key material, or NULL. */
 const char *jwk_find_secret(const json_t *object);
 
-/* A hash of the members that decide which tokens a key verifies. Providers change others, such as
- * times and certificates, while the key stays the same. */
+/* Hash the members that determine which tokens a key verifies. Other members, such as timestamps
+ * and certificates, are ignored because providers change them without changing the key. */
 uint64_t jwk_fingerprint(const json_t *object);
 
-/* Fills in @key and returns NULL, or returns why @object cannot verify signatures. */
+/* Parse @object into @key. Returns NULL on success, or the reason why the key is unusable. */
 const char *jwk_read(const json_t *object, struct jwk *key);
 void jwk_close(struct jwk *key);
 
-/* Is this "alg" of a token one of JWK_ALGORITHMS? Is it one for @key? */
+/* Check a token's "alg": is it supported at all (jwk_knows), and usable with @key (jwk_fits)? */
 bool jwk_knows(struct slice algorithm);
 bool jwk_fits(const struct jwk *key, struct slice algorithm);
 
-/* Did @key sign @text, with an @algorithm that fits it? */
+/* True if @algorithm is allowed for @key and @signature is a valid signature of @text. */
 bool jwk_verify(const struct jwk *key, struct slice algorithm, struct slice text,
                 struct slice signature);
 

@@ -18,7 +18,7 @@ static bool is_text(const json_t *value, struct slice text)
     return json_is_string(value) && slice_equals(text_of(value), text);
 }
 
-/* A member by a name that may be any text. NULL: it is missing or null. */
+/* Return the member @name, which need not be NUL-terminated, or NULL if it is missing or null. */
 static const json_t *find_member(const json_t *object, struct slice name)
 {
     const json_t *value =
@@ -27,9 +27,9 @@ static const json_t *find_member(const json_t *object, struct slice name)
     return json_is_null(value) ? NULL : value;
 }
 
-/* --- Reading --- */
+/* --- Parsing --- */
 
-/* Take the part before the next dot off @text. False: there is no dot. */
+/* Move the text before the next dot from @text to @part. Returns false if there is no dot. */
 static bool cut_part(struct slice *text, struct slice *part)
 {
     const uint8_t *dot = text->size == 0 ? NULL : memchr(text->data, '.', text->size);
@@ -49,14 +49,15 @@ static enum status read_object(struct slice part, const char *what, json_t **obj
     enum status status = STATUS_OK;
 
     if (!base64_decode(BASE64_URL, part, &json)) {
-        buffer_close(&json); /* Empty, but it has memory. */
+        buffer_close(&json); /* A failed decode leaves the buffer empty but allocated. */
         return error_set(error, STATUS_INVALID, "its %s is not valid base64url", what);
     }
-    /* Claims that are not used may hold any JSON, such as numbers beyond 64 bits. */
+    /* Unused claims may hold any JSON, such as numbers beyond 64 bits, and must still parse. */
     status = outline_parse_all(buffer_slice(&json), NULL, object, error);
     buffer_close(&json);
     if (status != STATUS_OK) {
-        (void)error_prefix(error, "its %s", what); /* Gives another status without @error. */
+        /* The result is ignored because it is STATUS_IO if @error is NULL. */
+        (void)error_prefix(error, "its %s", what);
         return status;
     }
     return json_is_object(*object)
@@ -138,7 +139,7 @@ void jwt_append_claim(const struct jwt *jwt, struct slice name, struct buffer *t
     }
 }
 
-/* A time in seconds, which may have a fraction. False: it is something else. */
+/* Convert a claim in seconds, possibly fractional, to milliseconds. False if it is not a number. */
 static bool read_time(const json_t *claim, uint64_t *time_ms)
 {
     double seconds = json_number_value(claim);
@@ -188,7 +189,8 @@ static bool has_type(const struct jwt *jwt, const char *type)
     return given != NULL && strcasecmp(slash == NULL ? given : slash + 1, type) == 0;
 }
 
-/* Issuers sign other things with the same key, audience and subject. */
+/* Reject logout, security event and key-bound tokens. Issuers sign them with the same key, audience
+ * and subject as bearer tokens. */
 static enum status check_purpose(const struct jwt *jwt, struct error *error)
 {
     static const char logout[] = "http://schemas.openid.net/event/backchannel-logout";

@@ -1,8 +1,8 @@
-/* JSON Web Tokens (RFC 7519) as clients send them: header, claims and signature, in base64url, with
- * dots between them (RFC 7515).
+/* Parses and validates JSON Web Tokens (RFC 7519) in compact form (RFC 7515): header, claims and
+ * signature in base64url, separated by dots.
  *
- * What jwt_read() finds is only what the sender says. It is true if jwt_check() and jwt_verify()
- * say so. Pure, any thread. */
+ * The result of jwt_read() is untrusted until both jwt_check() and jwt_verify() have succeeded. No
+ * side effects; thread-safe. */
 #ifndef HOLDFAST_API_JWT_H
 #define HOLDFAST_API_JWT_H
 
@@ -11,37 +11,37 @@
 #include "api/keys/jwt_keys.h"
 #include "base/core/buffer.h"
 
-#define JWT_GRACE_MS 60000u /* The issuer's clock may differ by so much from the cluster's. */
+#define JWT_GRACE_MS 60000u /* Tolerated clock skew between an issuer and the cluster. */
 
 struct jwt {
     json_t *header;
     json_t *claims;
-    struct slice text; /* What is signed; borrowed. */
+    struct slice text; /* The signed bytes (header and claims); borrowed from the input. */
     struct buffer signature;
 };
 
-/* Take @text apart. STATUS_INVALID with the reason: it is no such token. */
+/* Parse @text without verifying it. Returns STATUS_INVALID if it is not a well-formed JWT. */
 MUST_USE enum status jwt_read(struct slice text, struct jwt *jwt, struct error *error);
 void jwt_close(struct jwt *jwt);
 
-/* Does it say that it is by this issuer, and in @claim that it is for this audience? */
+/* True if "iss" equals @issuer (jwt_is_by), or @claim is or contains @audience (jwt_is_for). */
 bool jwt_is_by(const struct jwt *jwt, struct slice issuer);
 bool jwt_is_for(const struct jwt *jwt, struct slice claim, struct slice audience);
-/* Has it such a claim, other than null? */
+/* True if the token has the claim @name with a value other than null. */
 bool jwt_has_claim(const struct jwt *jwt, struct slice name);
 
-/* All but the signature: is it a bearer token, without extensions, and good at @now_ms? Gives the
- * time at which it expires. STATUS_PERMISSION with the reason. */
+/* Check everything but the signature: the token must be a bearer token, have no "crit" header,
+ * and be valid at @now_ms. Sets @expires_at_ms, or returns STATUS_PERMISSION. */
 MUST_USE enum status jwt_check(const struct jwt *jwt, uint64_t now_ms, uint64_t *expires_at_ms,
                                struct error *error);
-/* Has one with this time expired, with JWT_GRACE_MS for the clock of its issuer? */
+/* True if a token that expires at @expires_at_ms has expired, allowing JWT_GRACE_MS of skew. */
 bool jwt_has_expired(uint64_t expires_at_ms, uint64_t now_ms);
 
-/* Is it signed by one of @keys? Takes 0.04 to 1 ms. STATUS_PERMISSION with the reason. */
+/* Verify the signature against @keys, in 0.04 to 1 ms. Returns STATUS_PERMISSION on failure. */
 MUST_USE enum status jwt_verify(const struct jwt *jwt, const struct jwt_keys *keys,
                                 uint64_t *fingerprint, struct error *error);
 
-/* Append a claim that names somebody: a string, or a whole number; nothing if there is none. */
+/* Append the claim @name to @text if it is a string or an integer; otherwise append nothing. */
 void jwt_append_claim(const struct jwt *jwt, struct slice name, struct buffer *text);
 
 #endif

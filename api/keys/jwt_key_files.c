@@ -18,13 +18,13 @@
 
 #define MAX_NUMBER_BYTES 2048u
 
-/* What was read so far. */
+/* The keys and certificates that have been read from the file so far. */
 struct conversion {
     json_t *keys;
     STACK_OF(X509) * certificates;
 };
 
-/* --- A key as a JWK --- */
+/* --- Converting an OpenSSL key to a JWK --- */
 
 static void set_bytes(json_t *jwk, const char *name, struct slice bytes)
 {
@@ -36,7 +36,7 @@ static void set_bytes(json_t *jwk, const char *name, struct slice bytes)
     buffer_close(&text);
 }
 
-/* @size: of the result, with zeros in front; 0: as short as it is. */
+/* Set the member @name to a parameter of @key, zero-padded to @size bytes unless @size is 0. */
 static bool set_number(json_t *jwk, const char *name, const EVP_PKEY *key, const char *parameter,
                        int size)
 {
@@ -55,7 +55,7 @@ static bool set_number(json_t *jwk, const char *name, const EVP_PKEY *key, const
     return is_set;
 }
 
-/* NULL: it is of none that tokens are signed with. */
+/* Return the curve of @key, or NULL if it has none that JWT signatures support. */
 static const struct jwk_curve *find_curve(const EVP_PKEY *key)
 {
     char group[32];
@@ -87,7 +87,7 @@ static bool set_point(json_t *jwk, const EVP_PKEY *key, const struct jwk_curve *
     return true;
 }
 
-/* NULL: keys of this kind are of no use. */
+/* Return @key as a JWK, or NULL if its type is unsupported or it is incomplete. */
 static json_t *describe_key(const EVP_PKEY *key)
 {
     const struct jwk_curve *curve = find_curve(key);
@@ -128,8 +128,8 @@ static enum status add_key(struct conversion *conversion, const EVP_PKEY *key, c
 
 /* --- PEM --- */
 
-/* Did this one sign an earlier one of the file? Then it is there to vouch for that, and its own key
- * signs no tokens. */
+/* True if @certificate signed an earlier one in the file. It is then a CA certificate of the
+ * chain, and its key does not sign tokens. */
 static bool is_authority(const struct conversion *conversion, X509 *certificate)
 {
     for (int i = 0; i < sk_X509_num(conversion->certificates); i++) {
@@ -186,10 +186,10 @@ static enum status add_block(struct conversion *conversion, const char *name, st
     if (strcmp(name, PEM_STRING_PUBLIC) == 0 || strcmp(name, PEM_STRING_RSA_PUBLIC) == 0) {
         return add_public_key(conversion, name, der, id, error);
     }
-    return STATUS_OK; /* Parameters of a curve, say. */
+    return STATUS_OK; /* Skip other blocks, such as EC parameters. */
 }
 
-/* All that is between lines of BEGIN and END. */
+/* Add the keys from all BEGIN/END blocks in @pem. */
 static enum status read_pem(struct conversion *conversion, struct slice pem, const char *id,
                             struct error *error)
 {
@@ -226,7 +226,7 @@ static bool is_pem(struct slice text)
     return text.size > 0 && memmem(text.data, text.size, begin, sizeof begin - 1) != NULL;
 }
 
-/* {"ID":"-----BEGIN CERTIFICATE-----..."} */
+/* Read an object that maps key ids to PEM text: {"ID":"-----BEGIN CERTIFICATE-----..."} */
 static enum status read_named(struct conversion *conversion, json_t *document, struct error *error)
 {
     const char *id;

@@ -7,16 +7,17 @@
 #include "base/core/memory.h"
 #include "storage/json/outline.h"
 
-#define MAX_TRIES 8u /* For a token that names no key: each takes 0.04 to 1 ms. */
+/* Limit on candidate keys when "kid" does not identify one: each attempt takes 0.04 to 1 ms. */
+#define MAX_TRIES 8u
 
 struct jwt_keys {
     unsigned n;
     struct jwk keys[JWT_KEYS_MOST];
 };
 
-/* --- Reading --- */
+/* --- Parsing --- */
 
-/* Keeps those that can be used. If there is none, the error is about the first. */
+/* Add the usable keys in @list to @keys. If there is none, @error describes the first key. */
 static enum status read_keys(const json_t *list, struct jwt_keys *keys, struct error *error)
 {
     const char *first_reason = NULL;
@@ -164,8 +165,8 @@ enum status jwt_keys_verify(const struct jwt_keys *keys, const struct jwt_signat
                             uint64_t *fingerprint, struct error *error)
 {
     unsigned n_meant = 0;
-    unsigned n_named = 0; /* Fitting keys that have the token's "kid", ... */
-    unsigned n_other = 0; /* ... and those that may be meant without that. */
+    unsigned n_named = 0; /* Keys for the token's algorithm whose "kid" matches. */
+    unsigned n_other = 0; /* Keys for that algorithm where the key or the token has no "kid". */
 
     if (!jwk_knows(signature->algorithm)) {
         return error_set(error, STATUS_PERMISSION,

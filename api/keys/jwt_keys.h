@@ -1,6 +1,6 @@
-/* The keys by which an issuer's JSON Web Tokens are known: a JWK set (RFC 7517).
+/* A JWK set (RFC 7517): the public keys that verify an issuer's JSON Web Tokens.
  *
- * jwk.h says which keys can be used. Nothing here changes after jwt_keys_parse(); any thread. */
+ * jwk.h defines which keys are usable. A parsed set is immutable, so any thread may use it. */
 #ifndef HOLDFAST_API_JWT_KEYS_H
 #define HOLDFAST_API_JWT_KEYS_H
 
@@ -15,33 +15,34 @@
 
 struct jwt_keys;
 
-/* The array of a JWK set, or one with a single JWK. A new reference; NULL: it is neither. */
+/* Return a new reference to the "keys" array of a JWK set, or to a one-element array if
+ * @document is a single JWK. Returns NULL if it is neither. */
 json_t *jwt_keys_list(json_t *document);
 
-/* Is @json a well-formed set of public keys, none of which can verify a signature? */
+/* True if @json is a well-formed set of public keys, none of which can verify a signature. */
 bool jwt_keys_are_unusable(struct slice json);
 
-/* Read a JWK set, or a single JWK. What is in it for other purposes is skipped. STATUS_INVALID with
- * the reason: no key can be used, or one is private. */
+/* Parse a JWK set or a single JWK, skipping keys that cannot verify signatures. Returns
+ * STATUS_INVALID if no key is usable or any key is private. */
 MUST_USE enum status jwt_keys_parse(struct slice json, struct jwt_keys **keys, struct error *error);
 void jwt_keys_free(struct jwt_keys *keys); /* Accepts NULL. */
 
 bool jwt_keys_have(const struct jwt_keys *keys, uint64_t fingerprint);
 
-/* Do two JWK sets have the same keys, in any order? */
+/* True if two JWK sets have the same keys, in any order. */
 bool jwt_keys_are_same(const json_t *a, const json_t *b);
 
-/* A signature as a token has it (RFC 7515). */
+/* A token's signature, and the inputs needed to verify it (RFC 7515). */
 struct jwt_signature {
-    struct slice algorithm; /* "alg" of the header. */
+    struct slice algorithm; /* The token header's "alg". */
     bool has_key_id;
-    struct slice key_id; /* "kid". */
-    struct slice text;   /* What is signed. */
+    struct slice key_id; /* The token header's "kid". */
+    struct slice text;   /* The signed bytes. */
     struct slice bytes;
 };
 
-/* Is it by one of @keys? Those that have no id may be meant by any. Gives that key's
- * @fingerprint, unless that is NULL. STATUS_PERMISSION with the reason. */
+/* Verify @signature against @keys. A key without an id matches any "kid". On success, sets
+ * @fingerprint (unless NULL) to that of the signing key. Otherwise returns STATUS_PERMISSION. */
 MUST_USE enum status jwt_keys_verify(const struct jwt_keys *keys,
                                      const struct jwt_signature *signature, uint64_t *fingerprint,
                                      struct error *error);

@@ -9,7 +9,7 @@
 #include "base/os/saved_text.h"
 
 #define CONNECT_MS 5000
-#define AGE_DIGITS 9 /* A longer max-age is cut, and still means years. */
+#define AGE_DIGITS 9 /* Further digits of max-age are ignored; 9 digits already mean years. */
 
 static bool take_prefix(struct slice *text, const char *prefix)
 {
@@ -22,7 +22,7 @@ static bool take_prefix(struct slice *text, const char *prefix)
     return true;
 }
 
-/* Empty if @url has another scheme. */
+/* Return the authority (user, host and port) of @url; empty if its scheme is not @scheme. */
 static struct slice authority_of(struct slice url, const char *scheme)
 {
     size_t size = 0;

@@ -13,16 +13,17 @@ struct key_fetch {
     const char *url;
     unsigned timeout_ms;
     atomic_bool is_canceled; /* Another thread may set it; that takes effect within a second. */
-    unsigned max_age_s;      /* Filled in from Cache-Control; 0: the response has none. */
+    unsigned max_age_s;      /* Output: the max-age of Cache-Control; 0 if there is none. */
 };
 
-/* Is @url https, or http on this machine? Only then can nobody replace the keys in transit. */
+/* True if @url is https, or http on loopback, so the keys cannot be replaced in transit. */
 bool key_fetch_is_protected(struct slice url);
 
-/* Can an issuer store @url? STATUS_INVALID with the reason. */
+/* Check that @url is valid as an issuer's keys_url. Returns STATUS_INVALID if it is not. */
 MUST_USE enum status key_fetch_check_stored(struct slice url, struct error *error);
 
-/* Get the body of a protected URL as UTF-8. Redirects are errors. The caller closes @text. */
+/* Download fetch->url into @text as UTF-8. The URL must pass key_fetch_is_protected(), and
+ * redirects are errors. The caller closes @text. */
 MUST_USE enum status key_fetch_run(struct key_fetch *fetch, struct buffer *text,
                                    struct error *error);
 

@@ -8,7 +8,7 @@
 #include "storage/json/outline.h"
 
 #define USUAL_LIFETIME_S 300U
-#define LEAST_LIFETIME_S 15U /* Every node can fetch three times. */
+#define LEAST_LIFETIME_S 15U /* Long enough for every node to fetch three times. */
 #define MOST_LIFETIME_S  86400U
 
 static uint64_t lifetime_ms(unsigned max_age_s)
@@ -21,7 +21,7 @@ static uint64_t lifetime_ms(unsigned max_age_s)
     return 1000ULL * (seconds < MOST_LIFETIME_S ? seconds : MOST_LIFETIME_S);
 }
 
-/* The keys that can verify a signature, at most as many as a set may have. */
+/* Return an array of the keys in @text that can verify signatures, at most JWT_KEYS_MOST. */
 static json_t *usable_keys(struct slice text)
 {
     json_t *usable = json_array();
@@ -32,7 +32,7 @@ static json_t *usable_keys(struct slice text)
 
     CHECK(usable != NULL);
     if (outline_parse_all(text, NULL, &document, NULL) != STATUS_OK) {
-        return usable; /* Such a set verifies nothing either. */
+        return usable; /* An unparsable set has no usable keys. */
     }
     list = jwt_keys_list(document);
     json_array_foreach(list, i, jwk)
@@ -49,7 +49,7 @@ static json_t *usable_keys(struct slice text)
     return usable;
 }
 
-/* UINT64_MAX: it has none. */
+/* Return the time at which @jwk is marked for removal, or UINT64_MAX if it is not marked. */
 static uint64_t mark_of(const json_t *jwk)
 {
     const json_t *mark = json_object_get(jwk, KEY_MERGE_MARK);
@@ -59,7 +59,7 @@ static uint64_t mark_of(const json_t *jwk)
                : UINT64_MAX;
 }
 
-/* The index of the key with the earliest mark; the size of @keys if none has one. */
+/* Return the index of the key with the earliest removal mark, or the array size if none has one. */
 static size_t find_first_marked(const json_t *keys)
 {
     size_t first = json_array_size(keys);
@@ -72,7 +72,7 @@ static size_t find_first_marked(const json_t *keys)
     return first;
 }
 
-/* NULL: @keys lacks it. */
+/* Return the key in @keys that has the same fingerprint as @jwk, or NULL. */
 static const json_t *find_same(const json_t *keys, const json_t *jwk)
 {
     const uint64_t fingerprint = jwk_fingerprint(jwk);
@@ -118,7 +118,7 @@ static void keep_missing(json_t *keys, const json_t *stored, const struct key_re
     }
 }
 
-/* Removes marked keys until the set is within its limits. */
+/* Serialize @keys, dropping marked keys, earliest first, until the set is within its limits. */
 static void write_set(json_t *keys, struct buffer *text)
 {
     json_t *set = json_pack("{sO}", "keys", keys);
@@ -139,13 +139,13 @@ void key_merge(struct slice stored, const struct key_response *response, struct 
     struct buffer text = BUFFER_EMPTY;
 
     for (size_t i = 0; i < json_array_size(keys); i++) {
-        (void)json_object_del(json_array_get(keys, i),
-                              KEY_MERGE_MARK); /* It may be a copy of ours. */
+        /* Drop any mark in the response, which may be a copy of our stored set. */
+        (void)json_object_del(json_array_get(keys, i), KEY_MERGE_MARK);
     }
     keep_missing(keys, old, response);
     write_set(keys, &text);
     if (!has_all(keys, old) || !has_all(old, keys)) {
-        /* Writing a set again can make it longer than the provider's own text. */
+        /* Reserializing can exceed the size limit; if so, store the provider's own text. */
         buffer_append_slice(merged, text.size > LIMIT_ISSUER_KEYS_BYTES ? response->keys
                                                                         : buffer_slice(&text));
     }

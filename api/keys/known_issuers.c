@@ -7,7 +7,7 @@
 #include "base/core/memory.h"
 #include "storage/nouns/issuer.h"
 
-#define SHOWN_BYTES 120 /* Of a claim in a message. */
+#define SHOWN_BYTES 120 /* Maximum bytes of a claim that an error message quotes. */
 
 static struct buffer copy_of(struct slice text)
 {
@@ -65,15 +65,15 @@ void known_issuers_close(struct known_issuers *issuers)
     *issuers = (struct known_issuers){0};
 }
 
-/* --- Coming up to date --- */
+/* --- Refreshing the cache --- */
 
-/* The old list and the new one; who stays moves over. */
+/* The old and the new issuer list. Unchanged issuers are moved from the old to the new. */
 struct refresh {
     struct known_issuers *old;
     struct known_issuers next;
 };
 
-/* Take the one that @row describes out of the old list; NULL: it has changed, or is new. */
+/* Remove and return the cached issuer for @row; NULL if the issuer is new or has changed. */
 static struct known_issuer *take_unchanged(struct known_issuers *old, const struct issuer_row *row)
 {
     for (unsigned i = 0; i < old->n; i++) {
@@ -120,12 +120,12 @@ enum status known_issuers_refresh(struct known_issuers *issuers, struct view *vi
     free(issuers->list);
     *issuers = refresh.next;
     if (status != STATUS_OK) {
-        issuers->revision = 0; /* Not all of them: read them again. */
+        issuers->revision = 0; /* The list is incomplete, so force a reload next time. */
     }
     return status;
 }
 
-/* --- Finding --- */
+/* --- Lookup --- */
 
 static bool is_for(const struct jwt *jwt, const struct known_issuer *issuer)
 {
@@ -152,7 +152,7 @@ static enum status refuse_audience(const struct jwt *jwt, const struct known_iss
                                     "as client_id or azp, set it as the issuer's audience_claim");
 }
 
-/* The message repeats what the sender wrote, and does not tell which issuers there are. */
+/* The error quotes only the token's own "iss", and does not reveal which issuers exist. */
 static enum status refuse_issuer(const struct jwt *jwt, struct error *error)
 {
     struct buffer name = BUFFER_EMPTY;
@@ -161,7 +161,7 @@ static enum status refuse_issuer(const struct jwt *jwt, struct error *error)
     if (name.size == 0) {
         return error_set(error, STATUS_NOT_FOUND, "it has no \"iss\" claim to identify its issuer");
     }
-    (void)error_set(error, STATUS_NOT_FOUND, /* Returned below. */
+    (void)error_set(error, STATUS_NOT_FOUND, /* The status is returned below. */
                     "its \"iss\" is \"%.*s\", and the cluster has no such issuer: the value must "
                     "match exactly, including any trailing slash",
                     (int)(name.size < SHOWN_BYTES ? name.size : SHOWN_BYTES),

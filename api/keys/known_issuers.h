@@ -1,6 +1,4 @@
-/* The issuers of the state (storage/nouns/issuer.h) as one thread remembers them, with their keys
- * read.
- */
+/* One thread's cache of the issuers (storage/nouns/issuer.h) and their parsed keys. */
 #ifndef HOLDFAST_API_KNOWN_ISSUERS_H
 #define HOLDFAST_API_KNOWN_ISSUERS_H
 
@@ -15,33 +13,34 @@ struct known_issuer {
     struct buffer subject;
     struct buffer rights;
     uint64_t revision;
-    uint64_t terms; /* A hash of the entry without its keys and their URL. */
+    uint64_t terms; /* Hash of the issuer's settings, excluding its keys and keys_url. */
     /* Private. */
-    struct jwt_keys *keys; /* NULL: not read yet. */
+    struct jwt_keys *keys; /* Parsed on first use; NULL until then. */
 };
 
-/* An empty one is zeroed. */
+/* A zeroed struct is an empty cache. */
 struct known_issuers {
     unsigned n;
     uint64_t revision; /* Changes whenever any issuer does. */
     /* Private. */
-    struct known_issuer **list; /* In the order of their names. */
+    struct known_issuer **list; /* Sorted by name. */
 };
 
 void known_issuers_close(struct known_issuers *issuers);
 
-/* Bring them up to date. @forget is called for each that was changed or removed, just before it is
- * gone; the others stay where they are. STATUS_CORRUPT. */
+/* Update the cache from @view. @forget is called for each changed or removed issuer just before
+ * it is freed; pointers to the other issuers stay valid. May fail with STATUS_CORRUPT. */
 typedef void (*known_issuer_cb)(void *data, const struct known_issuer *issuer);
 MUST_USE enum status known_issuers_refresh(struct known_issuers *issuers, struct view *view,
                                            known_issuer_cb forget, void *data);
 
-/* Whose token is it by what it says? Of several, the first by name. STATUS_NOT_FOUND: it is by
- * none. STATUS_PERMISSION: it is by one, but for somebody else. Both say why in @error. */
+/* Find the first issuer, by name, that matches the token's unverified "iss" and audience.
+ * Returns STATUS_NOT_FOUND if none matches "iss", or STATUS_PERMISSION if only the audience
+ * differs. */
 MUST_USE enum status known_issuers_find(struct known_issuers *issuers, const struct jwt *jwt,
                                         struct known_issuer **issuer, struct error *error);
 
-/* Those of @issuer, out of @view; NULL: this program can use none of them. */
+/* Return the keys of @issuer, parsed from @view on first use, or NULL if none is usable. */
 const struct jwt_keys *known_issuer_keys(struct known_issuer *issuer, struct view *view);
 
 #endif

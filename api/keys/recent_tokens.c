@@ -45,7 +45,7 @@ enum status recent_tokens_find(struct recent_tokens *recent, struct view *view,
     if (!is_of_state(token, view->state, hash)) {
         status = hash == NULL ? view_token(view, slice_of_string(TOKEN_ANONYMOUS), row)
                               : view_token_by_hash(view, hash, row);
-        /* A secret that nobody has pushes none out. */
+        /* Do not cache unknown tokens, so that they cannot evict valid ones. */
         if (status != STATUS_OK && (hash != NULL || status != STATUS_NOT_FOUND)) {
             return status;
         }

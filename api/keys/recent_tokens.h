@@ -1,6 +1,5 @@
-/* Tokens (storage/nouns/token.h) as they are in the state that was looked at last. Requests that
- * come together see the same state, so most of them need not look for their token there. One
- * recent_tokens per api thread. */
+/* A per-thread cache of token rows (storage/nouns/token.h). An entry is valid for one applied
+ * index only, but requests that arrive together see the same state, so most can skip the lookup. */
 #ifndef HOLDFAST_API_RECENT_TOKENS_H
 #define HOLDFAST_API_RECENT_TOKENS_H
 
@@ -8,23 +7,23 @@
 #include "storage/nouns/token.h"
 #include "storage/state/view.h"
 
-#define RECENT_TOKENS 64u /* The last one is for "anonymous". */
+#define RECENT_TOKENS 64u /* The last slot is reserved for the token "anonymous". */
 
 struct recent_token {
-    uint64_t applied_index; /* Of the state that it was read from; 0: none. */
+    uint64_t applied_index; /* The applied index when the row was read; 0 if the slot is empty. */
     uint8_t hash[TOKEN_HASH_BYTES];
     enum status status;
-    struct token_row row; /* Its texts are in ... */
+    struct token_row row; /* Its name and rights point into @texts. */
     struct buffer texts;
 };
 
-/* Zeros are none. */
+/* A zeroed struct is an empty cache. */
 struct recent_tokens {
     struct recent_token tokens[RECENT_TOKENS];
 };
 
-/* As view_token_by_hash() and, with NULL, as view_token() for "anonymous". @row borrows until the
- * next call. */
+/* A cached view_token_by_hash(). If @hash is NULL, looks up the token "anonymous". The strings
+ * in @row are valid until the next call. */
 MUST_USE enum status recent_tokens_find(struct recent_tokens *recent, struct view *view,
                                         const uint8_t hash[TOKEN_HASH_BYTES],
                                         struct token_row *row);

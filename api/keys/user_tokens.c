@@ -14,19 +14,19 @@
 #define REFUSED 64u
 #define REFUSAL "the token was rejected: "
 
-/* One that was good. */
+/* A verified token in the cache. */
 struct known_token {
-    struct link link;         /* In the order of use; the last one used is the last. */
-    struct known_token *next; /* In its bucket. */
+    struct link link;         /* Position in the LRU queue, least recently used first. */
+    struct known_token *next; /* The next token in the same hash bucket. */
     uint8_t hash[SHA256_DIGEST_LENGTH];
     const struct known_issuer *issuer;
     struct buffer subject;
     uint64_t expires_at_ms;
-    uint64_t key; /* The fingerprint of the one that signed it. */
+    uint64_t key; /* The fingerprint of the key that signed the token. */
 };
 
-/* One with a wrong signature, which may come again: a request is judged twice before it is refused,
- * and some clients never give up. */
+/* A cached signature failure. The same token often recurs: a request is checked twice before it
+ * is rejected, and some clients retry forever. */
 struct refused_token {
     bool is_there;
     uint8_t hash[SHA256_DIGEST_LENGTH];
@@ -44,13 +44,13 @@ struct user_tokens {
     struct refused_token refused[REFUSED];
 };
 
-/* The hash of a token is as good as random. */
+/* Derive a table index from the token's SHA-256, whose bytes are uniformly distributed. */
 static unsigned number_of(const uint8_t hash[SHA256_DIGEST_LENGTH])
 {
     return (unsigned)hash[0] << 8 | hash[1];
 }
 
-/* --- Good ones --- */
+/* --- The cache of verified tokens --- */
 
 static void free_token(struct known_token *token)
 {
@@ -82,7 +82,7 @@ static struct known_token *look_up(struct user_tokens *tokens,
     return token;
 }
 
-/* In the place of the one that was not used for longest. Takes what @made has. */
+/* Cache @made, taking ownership of its buffer. If full, evicts the least recently used token. */
 static struct known_token *remember(struct user_tokens *tokens, const struct known_token *made)
 {
     struct known_token **bucket = &tokens->buckets[number_of(made->hash) % BUCKETS];
@@ -114,9 +114,9 @@ static void on_issuer_gone(void *data, const struct known_issuer *issuer)
     }
 }
 
-/* --- New ones --- */
+/* --- Verifying uncached tokens --- */
 
-/* What somebody wants to know. */
+/* The inputs of one token lookup. */
 struct question {
     struct view *view;
     uint64_t now_ms;
@@ -149,7 +149,7 @@ static enum status verify_signature(struct user_tokens *tokens, const struct que
     return status;
 }
 
-/* A token may name nobody, but not somebody who cannot be. */
+/* The subject must be empty or a valid user id. */
 static enum status read_subject(const struct jwt *jwt, const struct known_issuer *issuer,
                                 struct buffer *subject, struct error *error)
 {
@@ -185,7 +185,7 @@ static enum status judge(struct user_tokens *tokens, const struct question *ques
     return status;
 }
 
-/* @token: as it is remembered. */
+/* Verify the token and add it to the cache. On success, @token points to the cache entry. */
 static enum status verify(struct user_tokens *tokens, const struct question *question,
                           struct known_token **token, struct error *error)
 {
@@ -208,7 +208,7 @@ static enum status verify(struct user_tokens *tokens, const struct question *que
     return STATUS_OK;
 }
 
-/* --- Asking --- */
+/* --- Lookup --- */
 
 void user_tokens_set_time(struct user_tokens *tokens, uint64_t majority_ms, uint64_t now_ms)
 {
@@ -216,7 +216,8 @@ void user_tokens_set_time(struct user_tokens *tokens, uint64_t majority_ms, uint
     tokens->now_ms = now_ms;
 }
 
-/* Without the majority clock, a view that the leader has confirmed knows best. */
+/* The time for expiry checks: the majority clock if known. Otherwise cluster time, preferably
+ * the one that the leader confirmed for @view. */
 static uint64_t time_now(const struct user_tokens *tokens, const struct view *view)
 {
     uint64_t now_ms = view->now_ms != 0 ? view->now_ms : tokens->now_ms;
@@ -233,7 +234,8 @@ static enum status refresh_issuers(struct user_tokens *tokens, struct view *view
     enum status status = known_issuers_refresh(&tokens->issuers, view, on_issuer_gone, tokens);
 
     if (tokens->issuers.revision != revision) {
-        memset(tokens->refused, 0, sizeof tokens->refused); /* They may be good by another key. */
+        /* The keys may have changed, so the cached signature failures are stale. */
+        memset(tokens->refused, 0, sizeof tokens->refused);
     }
     return status;
 }
@@ -253,11 +255,11 @@ enum status user_tokens_find(struct user_tokens *tokens, struct view *view, stru
         return error_set(error, STATUS_NOT_FOUND,
                          REFUSAL "it does not begin with holdfast_, and the cluster has no issuer");
     }
-    (void)SHA256(text.data, text.size, question.hash); /* Gives the hash. */
+    (void)SHA256(text.data, text.size, question.hash); /* Only returns its output buffer. */
     token = look_up(tokens, question.hash);
     if (token != NULL && jwt_has_expired(token->expires_at_ms, question.now_ms)) {
         forget(tokens, token);
-        token = NULL; /* It is refused as a new one would be. */
+        token = NULL; /* verify() then rejects it with the usual error. */
     }
     if (token == NULL) {
         status = verify(tokens, &question, &token, &reason);
@@ -307,7 +309,7 @@ uint64_t user_tokens_take_miss(struct user_tokens *tokens)
     return revision;
 }
 
-/* --- Its life --- */
+/* --- Creation and destruction --- */
 
 struct user_tokens *user_tokens_create(void)
 {
