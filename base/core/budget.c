@@ -2,17 +2,18 @@
 
 #include "base/core/limits.h"
 
-/* Larger values avoid page faults in busy threads. It must stay below LMDB's table of 32 MiB:
- * otherwise each test restore clears one in a thread's heap, which never returns that memory. */
+/* Larger values avoid page faults in busy threads. Keep this below 32 MiB, the size of a table
+ * that LMDB allocates: otherwise each test restore leaves one in a thread's heap, which never
+ * shrinks. */
 #define MOST_KEPT_BYTES  (24u << 20)
 #define LEAST_KEPT_BYTES (1u << 20)
-/* Smaller flushes write the same pages of the tree more often. */
+/* Smaller flushes would rewrite the same B-tree pages more often. */
 #define LEAST_FLUSH_BYTES (48U << 20)
 #define LEAST_FLUSH_PAGES (LIMIT_FLUSH_PAGES / 4)
-/* Each checkpoint forces a flush, and libraft keeps the log of two in memory. */
+/* Each log checkpoint forces a flush, and libraft keeps two checkpoints' worth of log in memory. */
 #define LEAST_CHECKPOINT_BYTES (16U << 20)
 
-/* Rises evenly from @least at BUDGET_LEAST_BYTES to @most at BUDGET_FULL_BYTES. */
+/* Interpolate linearly from @least at BUDGET_LEAST_BYTES to @most at BUDGET_FULL_BYTES. */
 static uint64_t scale(uint64_t memory_bytes, uint64_t least, uint64_t most)
 {
     if (memory_bytes <= BUDGET_LEAST_BYTES) {
@@ -27,8 +28,9 @@ static uint64_t scale(uint64_t memory_bytes, uint64_t least, uint64_t most)
 
 struct budget budget_of(uint64_t memory_bytes)
 {
-    /* Buffers grow by doubling, so a body takes up to twice its size, and the budget holds two. A
-     * read ends with the first row behind LIMIT_READ_BYTES. */
+    /* The minimum body_bytes fits two request bodies, each of which may take twice its size
+     * because buffers grow by doubling. The minimum answer_bytes allows for the last row of a read,
+     * which may exceed LIMIT_READ_BYTES. */
     return (struct budget){
         .body_bytes = scale(memory_bytes, 4ull * LIMIT_BODY_BYTES, LIMIT_LARGE_BODIES_BYTES),
         .answer_bytes = scale(memory_bytes, 2ull * LIMIT_READ_BYTES, LIMIT_LARGE_ANSWERS_BYTES),
@@ -42,7 +44,7 @@ struct budget budget_of(uint64_t memory_bytes)
     };
 }
 
-/* BUDGET_LEAST_BYTES, but at least one quarter and at most three quarters. */
+/* Returns BUDGET_LEAST_BYTES, clamped to between 1/4 and 3/4 of @address_bytes. */
 uint64_t budget_unmapped_bytes(uint64_t address_bytes)
 {
     uint64_t quarter = address_bytes / 4;

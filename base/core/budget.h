@@ -1,35 +1,35 @@
-/* How much memory the queues and buffers of a node may take, given the memory that it has.
+/* Memory limits for a node's queues and buffers, scaled to the memory available.
  *
- * The budget only scales limits whose effect is a delay or a 503, and each of them always holds the
- * largest request. What a command does never depends on it: every node has to execute every
- * committed entry. Pure, any thread. */
+ * Only limits that cause a delay or a 503 are scaled, and each always fits the largest request. A
+ * command's result never depends on the budget, because every node must execute every committed
+ * entry. Pure functions, callable from any thread. */
 #ifndef HOLDFAST_BASE_BUDGET_H
 #define HOLDFAST_BASE_BUDGET_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* With less, the log and the largest transaction may not fit. With more than BUDGET_FULL_BYTES, all
- * limits are those of limits.h. */
+/* Below BUDGET_LEAST_BYTES of memory, the log and the largest transaction may not fit. From
+ * BUDGET_FULL_BYTES up, all limits have their full values from limits.h. */
 #define BUDGET_LEAST_BYTES (512ull << 20)
 #define BUDGET_FULL_BYTES  (2ull << 30)
 
 struct budget {
-    uint64_t body_bytes;       /* At most LIMIT_LARGE_BODIES_BYTES. */
-    uint64_t answer_bytes;     /* At most LIMIT_LARGE_ANSWERS_BYTES. */
-    uint64_t pending_bytes;    /* At most LIMIT_PENDING_BYTES. */
-    uint64_t apply_bytes;      /* At most LIMIT_APPLY_BYTES. */
-    uint64_t flush_bytes;      /* At most LIMIT_FLUSH_BYTES. */
-    uint64_t flush_pages;      /* At most LIMIT_FLUSH_PAGES. */
-    uint64_t checkpoint_bytes; /* At most LIMIT_CHECKPOINT_BYTES, unless it is configured. */
+    uint64_t body_bytes;       /* Large request bodies; at most LIMIT_LARGE_BODIES_BYTES. */
+    uint64_t answer_bytes;     /* Large responses; at most LIMIT_LARGE_ANSWERS_BYTES. */
+    uint64_t pending_bytes;    /* Commands awaiting their outcome; at most LIMIT_PENDING_BYTES. */
+    uint64_t apply_bytes;      /* Entries awaiting execution; at most LIMIT_APPLY_BYTES. */
+    uint64_t flush_bytes;      /* Executed but unflushed writes; at most LIMIT_FLUSH_BYTES. */
+    uint64_t flush_pages;      /* Pages that one flush may change; at most LIMIT_FLUSH_PAGES. */
+    uint64_t checkpoint_bytes; /* Default checkpoint interval; at most LIMIT_CHECKPOINT_BYTES. */
     uint64_t kept_bytes;       /* Free memory that malloc() keeps for each thread. */
-    /* After an entry that leaves more than flush_bytes, execution waits for its flush. */
+    /* If an entry leaves more than flush_bytes unflushed, execution waits for the flush. */
     bool waits_for_large_flush;
 };
 
 struct budget budget_of(uint64_t memory_bytes);
 
-/* Of @address_bytes of virtual memory, the part that is not for the map of the state file. */
+/* How much of @address_bytes of address space to keep free when mapping the state file. */
 uint64_t budget_unmapped_bytes(uint64_t address_bytes);
 
 #endif

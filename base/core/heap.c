@@ -2,7 +2,7 @@
  * no node has a smaller key than its parent. */
 #include "base/core/heap.h"
 
-/* Two trees become one: the root with the larger key becomes a child of the other. */
+/* Merge two trees: the root with the larger key becomes a child of the other root. */
 static struct heap_node *join(struct heap_node *a, struct heap_node *b)
 {
     struct heap_node *parent = b->key < a->key ? b : a;
@@ -17,8 +17,8 @@ static struct heap_node *join(struct heap_node *a, struct heap_node *b)
     return parent;
 }
 
-/* One tree of @first and those that follow it; NULL of none. They are joined in pairs first, and
- * the pairs then: that is what keeps removing cheap. */
+/* Merge @first and its later siblings into one tree; NULL if @first is NULL. Merging in pairs
+ * first, and then merging the pairs, keeps the amortized cost of removal low. */
 static struct heap_node *join_all(struct heap_node *first)
 {
     struct heap_node *pairs = NULL;

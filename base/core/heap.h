@@ -1,8 +1,7 @@
-/* An intrusive heap: the element with the smallest key comes first, any other can leave at any
- * time.
+/* An intrusive min-heap that supports removing any element.
  *
- * The node lives inside the element, so nothing is allocated. Adding takes the same time whatever
- * the heap holds; removing takes the logarithm of that on average. One thread at a time. */
+ * The node is embedded in the element, so nothing is allocated. Adding is O(1), and removing is
+ * amortized O(log n). Not thread-safe. */
 #ifndef HOLDFAST_BASE_HEAP_H
 #define HOLDFAST_BASE_HEAP_H
 
@@ -12,19 +11,19 @@
 struct heap_node {
     uint64_t key; /* Set by heap_add(). */
     /* Private. */
-    struct heap_node *child; /* The first one. */
-    struct heap_node *next;  /* Of the same parent. */
-    struct heap_node *prev;  /* Of the same parent; of the first child: the parent. */
+    struct heap_node *child; /* First child. */
+    struct heap_node *next;  /* Next sibling. */
+    struct heap_node *prev;  /* Previous sibling, or the parent if this is the first child. */
 };
 
-/* Zeroed, it is empty. */
+/* A zeroed struct is an empty heap. */
 struct heap {
-    struct heap_node *first; /* The smallest key, or NULL. Read only. */
+    struct heap_node *first; /* The node with the smallest key; NULL if empty. Read only. */
 };
 
 void heap_add(struct heap *heap, struct heap_node *node, uint64_t key);
 
-/* @node is in @heap. */
+/* @node must be in @heap. */
 void heap_remove(struct heap *heap, struct heap_node *node);
 
 #endif

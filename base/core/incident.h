@@ -23,7 +23,7 @@ struct incident_observer {
                    const char *backtrace);
 };
 
-/* Call it before other threads start. @observer is borrowed until the process ends. */
+/* Set the observer before other threads start. @observer must stay valid until exit. */
 void incident_observe(const struct incident_observer *observer);
 bool incident_is_observed(void);
 
@@ -31,11 +31,12 @@ bool incident_is_observed(void);
  * is no observer. The caller can still use @arguments afterwards. */
 void incident_redact(char *text, size_t size, const char *format, va_list arguments);
 
-/* @message is the same for all repeats of one cause. @backtrace may be NULL. All is borrowed. */
+/* Pass an incident to the observer. @message must be the same for all incidents with the same
+ * cause. @backtrace may be NULL. The strings need only be valid during the call. */
 void incident_report(enum incident_kind kind, const char *subject, const char *message,
                      const char *backtrace);
 
-/* Redact a log line of level error, and report it. */
+/* Redact an error-level log line, and report it as an incident. */
 void incident_report_line(const char *subject, const char *format, va_list arguments);
 
 /* What the observer did with incidents, for /metrics. */

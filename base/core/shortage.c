@@ -10,7 +10,7 @@
 #include "base/core/check.h"
 #include "base/core/incident.h"
 
-/* The most that a thread's stack takes, with its guard page. */
+/* Maximum size of a thread's stack, including its guard page. */
 #define STACK_BYTES (9u << 20)
 /* Columns of /proc/self/statm; see proc(5). */
 #define STATM_SIZE 0u
@@ -22,11 +22,11 @@ uint64_t shortage_limit(int resource)
 {
     struct rlimit limit;
 
-    CHECK(getrlimit((unsigned)resource, &limit) == 0); /* glibc has an enum there. */
+    CHECK(getrlimit((unsigned)resource, &limit) == 0); /* glibc takes an unsigned enum. */
     return limit.rlim_cur == RLIM_INFINITY ? UINT64_MAX : limit.rlim_cur;
 }
 
-/* 0: unknown. */
+/* Returns 0 if /proc/self/statm cannot be read. */
 static uint64_t read_statm_bytes(unsigned column)
 {
     char text[256] = "";
@@ -53,7 +53,8 @@ static uint64_t room_bytes(uint64_t limit_bytes, unsigned column)
     return limit_bytes > used ? limit_bytes - used : 0;
 }
 
-/* Name the limit of memory that has the least room left, if that is less than @wanted_bytes. */
+/* Describe in @shortage the memory rlimit with the least headroom, if that is below
+ * @wanted_bytes. */
 static void blame_memory_limit(struct shortage *shortage, uint64_t wanted_bytes)
 {
     uint64_t addresses = shortage_limit(RLIMIT_AS);
@@ -69,14 +70,14 @@ static void blame_memory_limit(struct shortage *shortage, uint64_t wanted_bytes)
     (void)snprintf(shortage->text, sizeof shortage->text,
                    "this process is limited to %llu MiB of %s; raise the limit (%s)",
                    (unsigned long long)(limit >> 20), is_data ? "data memory" : "virtual memory",
-                   is_data ? "ulimit -d, LimitDATA" : "ulimit -v, LimitAS"); /* It fits. */
+                   is_data ? "ulimit -d, LimitDATA" : "ulimit -v, LimitAS"); /* Not truncated. */
 }
 
 struct shortage shortage_of_memory(void)
 {
     struct shortage shortage = {"the operating system refused to allocate more memory"};
 
-    /* Memory may have been released since, so the limit with the least room is the cause. */
+    /* Memory may have been freed since the failure, so blame the tightest limit in any case. */
     blame_memory_limit(&shortage, UINT64_MAX);
     return shortage;
 }
@@ -103,7 +104,7 @@ void shortage_exit(const char *failure)
     if (report != NULL) {
         report(failure, cause.text);
     } else {
-        (void)fprintf(stderr, "%s: %s\n", failure, cause.text); /* There is no other place. */
+        (void)fprintf(stderr, "%s: %s\n", failure, cause.text); /* Nowhere to report a failure. */
     }
     _exit(EXIT_FAILURE);
 }

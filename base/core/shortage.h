@@ -1,7 +1,7 @@
-/* Which limit of the process made an allocation or the start of a thread fail. The system reports
- * only ENOMEM or EAGAIN, whichever limit it was.
+/* Works out which process limit made an allocation or a thread creation fail. The system only
+ * reports ENOMEM or EAGAIN, without naming the limit.
  *
- * Any thread. These functions allocate nothing. */
+ * Any thread may call these functions. They allocate nothing. */
 #ifndef HOLDFAST_BASE_SHORTAGE_H
 #define HOLDFAST_BASE_SHORTAGE_H
 
@@ -12,13 +12,13 @@ struct shortage {
     char text[200];
 };
 
-/* The soft limit of a resource of getrlimit(), such as RLIMIT_DATA; UINT64_MAX: none. */
+/* The soft limit of @resource, such as RLIMIT_DATA; UINT64_MAX if it is unlimited. */
 uint64_t shortage_limit(int resource);
 
-/* An allocation or a mapping has just failed. */
+/* Explain why an allocation or a mapping has just failed. */
 struct shortage shortage_of_memory(void);
 
-/* A thread could not be started just now. */
+/* Explain why creating a thread has just failed. */
 struct shortage shortage_of_threads(void);
 
 /* Make shortage_exit() report through @cb, which must not allocate, instead of writing a plain line
@@ -26,7 +26,7 @@ struct shortage shortage_of_threads(void);
 typedef void (*shortage_report_cb)(const char *failure, const char *cause);
 void shortage_report_to(shortage_report_cb cb);
 
-/* Report @failure, which a lack of memory has caused, and exit with status 1. */
+/* Report @failure, which was caused by a lack of memory, and exit with status 1. */
 __attribute__((noreturn, cold)) void shortage_exit(const char *failure);
 
 #endif

@@ -1,5 +1,5 @@
 #include "base/core/version.h"
 
-/* The installed programs link the generated definition in libversion.a instead. With this one, the
- * test programs need not be linked again after each commit. */
+/* Fallback without the commit id, so that test programs need no relinking after each commit. The
+ * installed programs link the generated definition in libversion.a instead. */
 const char version_with_commit[] = HOLDFAST_VERSION;
