@@ -6,7 +6,7 @@
 #include "base/core/check.h"
 #include "base/core/memory.h"
 
-/* With these, the node executes entries that are not recent. */
+/* Not-ready causes during which the node replays old entries, whose tasks must not be counted. */
 #define CATCHING_UP                                                                                \
     (NODE_CAUSE_FORMING | NODE_CAUSE_JOINING | NODE_CAUSE_BEHIND | NODE_CAUSE_NEEDS_STATE)
 
@@ -15,20 +15,20 @@
 struct thread_counters {
     struct thread_counters *next;
     struct activity_counters counters;
-    uint8_t padding[CACHE_LINE_BYTES]; /* Two threads never write to one cache line. */
+    uint8_t padding[CACHE_LINE_BYTES]; /* Prevents false sharing between threads. */
 };
 
 struct record_ring {
     unsigned oldest;
-    struct buffer records[ACTIVITY_RECORDS]; /* Encoded; empty: not used yet. */
+    struct buffer records[ACTIVITY_RECORDS]; /* Encoded records; unused slots are empty. */
 };
 
 struct activity {
     struct thread_counters *threads;
     atomic_uint_least64_t leaderless_at_ms;
-    pthread_mutex_t mutex; /* For the rings. */
+    pthread_mutex_t mutex; /* Guards the rings. */
     struct record_ring rings[ACTIVITY_LISTS];
-    /* The consensus thread's. */
+    /* Only the consensus thread uses these: */
     uint64_t sampled[RATE_COUNTS]; /* The totals at the last sample. */
     bool was_up_to_date;
     struct rate_history history;
@@ -156,6 +156,6 @@ void activity_report(struct activity *activity, const struct survey_question *qu
         report_list(activity, ACTIVITY_AUDITED, report);
         break;
     default:
-        break; /* Of a later program, which lists this node as missing. */
+        break; /* A topic from a newer version. The requesting node lists this one as missing. */
     }
 }

@@ -1,7 +1,7 @@
-/* What a node remembers of its recent work: rates, slow requests and audited requests. It is kept
- * in memory only, and given out as reports for surveys (raft/model/requests.h).
+/* A node's recent activity: request rates, slow requests and audited requests. It is kept in memory
+ * only, and sent as a report when a member surveys the cluster (raft/model/requests.h).
  *
- * One for a server. Functions say which thread may call them. */
+ * There is one instance per server. Each function's comment says which threads may call it. */
 #ifndef HOLDFAST_API_ACTIVITY_H
 #define HOLDFAST_API_ACTIVITY_H
 
@@ -12,18 +12,18 @@
 #include "raft/model/requests.h"
 #include "raft/model/status.h"
 
-#define ACTIVITY_RECORDS 256U /* Of each list. */
+#define ACTIVITY_RECORDS 256U /* The number of records that each list keeps. */
 
-/* The first byte of a report of records, so that an empty list differs from no report. */
+/* The first byte of a report of records. It distinguishes an empty list from a missing report. */
 #define ACTIVITY_RECORDS_VERSION 1U
 
-/* Sent: never change or reuse a number. */
+/* Part of the wire protocol: never change or reuse a number. */
 enum activity_topic { TOPIC_RATES = 1, TOPIC_SLOW = 2, TOPIC_AUDIT = 3 };
 
-/* Anybody can cause refusals, so they have their own list and cannot displace deletions. */
+/* Any client can cause 401s and 403s, so they have their own list and cannot evict deletions. */
 enum activity_list { ACTIVITY_SLOW, ACTIVITY_AUDITED, ACTIVITY_REFUSED, ACTIVITY_LISTS };
 
-/* The requests of one api thread since the start. Only that thread changes them. */
+/* Request counts of one api thread since startup. Only that thread writes them. */
 struct activity_counters {
     atomic_uint_least64_t counts[RATE_REQUEST_COUNTS];
 };
@@ -33,10 +33,10 @@ struct activity;
 struct activity *activity_new(void);
 void activity_free(struct activity *activity); /* Accepts NULL. */
 
-/* Before other threads use @activity, which owns the counters: those for one more api thread. */
+/* Add counters for an api thread. @activity owns them. Call before other threads use @activity. */
 struct activity_counters *activity_add_thread(struct activity *activity);
 
-/* The thread of @counters. @count is an enum rate_count. */
+/* Increment the counter @count, an enum rate_count. Call only on the thread that owns @counters. */
 static inline void activity_count(struct activity_counters *counters, unsigned count)
 {
     atomic_uint_least64_t *number = &counters->counts[count];
@@ -45,18 +45,18 @@ static inline void activity_count(struct activity_counters *counters, unsigned c
                           memory_order_relaxed);
 }
 
-/* Any thread. @record is copied. */
+/* Copy @record into @list, replacing the oldest record if the list is full. Any thread. */
 void activity_keep(struct activity *activity, enum activity_list list,
                    const struct request_record *record);
 
-/* Any thread: when the node last had no leader, by the monotonic clock; 0: never. */
+/* Return the monotonic time at which the node last had no leader, or 0 if never. Any thread. */
 uint64_t activity_leaderless_at_ms(const struct activity *activity);
 
-/* The consensus thread, at each tick. The numbers of tasks are those since the start. */
+/* Update the rates on each tick of the consensus thread. Task counts are totals since startup. */
 void activity_sample(struct activity *activity, const struct node_status *status,
                      uint64_t tasks_succeeded, uint64_t tasks_failed, uint64_t now_ms);
 
-/* The consensus thread: append the report; nothing for an unknown topic. */
+/* Append the report for @question, or nothing for an unknown topic. Consensus thread only. */
 void activity_report(struct activity *activity, const struct survey_question *question,
                      struct buffer *report);
 

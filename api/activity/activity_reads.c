@@ -1,5 +1,5 @@
-/* GET /v1/cluster/rates and GET /v1/requests: a survey of the members, and its reports as JSON. A
- * member whose report is absent or cannot be read is listed as missing. */
+/* GET /v1/cluster/rates and GET /v1/requests: collects a report from each member, and renders
+ * them as JSON. A member whose report is absent or invalid is listed as missing. */
 #include <stdlib.h>
 
 #include "api/activity/activity.h"
@@ -10,7 +10,7 @@
 #include "api/thread/context.h"
 #include "base/core/memory.h"
 
-/* That one node can report: those of two lists. */
+/* The most records that one node can report: an audit report combines two lists. */
 #define MOST_RECORDS ((size_t)2 * ACTIVITY_RECORDS)
 
 struct collection {
@@ -22,10 +22,10 @@ struct collection {
 struct listed {
     struct request_record record;
     const char *node;
-    size_t position; /* Among all records, in the order of the reports. */
+    size_t position; /* Index across all reports; breaks ties when sorting by time. */
 };
 
-/* Paths may have any bytes, so the text is repaired. */
+/* Append @value as a JSON string, or null if empty. Invalid UTF-8 from a path is replaced. */
 static void render_text(struct buffer *text, const char *lead, struct slice value)
 {
     buffer_append_string(text, lead);
@@ -78,7 +78,8 @@ static void render_rates(struct buffer *text, struct collection *collection)
 
 /* --- Requests --- */
 
-/* Append the records of @member to @list. False, and *@n_listed stays: the report is not valid. */
+/* Append the records of @member to @list. If the report is invalid, returns false and leaves
+ * *@n_listed unchanged. */
 static bool list_report(const struct survey_member *member, struct listed *list, size_t *n_listed)
 {
     struct slice report = buffer_slice(&member->report);
@@ -156,7 +157,7 @@ static void render_requests(struct buffer *text, struct collection *collection)
     free(list);
 }
 
-/* --- The survey --- */
+/* --- Collecting the members' reports --- */
 
 static void render_missing(struct buffer *text, const struct collection *collection)
 {
@@ -238,7 +239,7 @@ void requests_list(struct request *request)
     if (!request_allows_parameters(request, names)) {
         return;
     }
-    (void)request_parameter(request, "kind", &kind); /* If it is absent, it is refused below. */
+    (void)request_parameter(request, "kind", &kind); /* A missing kind is rejected below. */
     if (slice_equals_string(kind, "slow")) {
         collect(request, TOPIC_SLOW, 0);
     } else if (slice_equals_string(kind, "audit")) {

@@ -16,7 +16,7 @@ unsigned rate_bucket(uint64_t nanoseconds)
     return RATE_FIRST_BUCKET + bucket;
 }
 
-/* --- One node --- */
+/* --- One node's history --- */
 
 struct rate_step *rate_history_step(struct rate_history *history, uint64_t time_ms)
 {
@@ -41,7 +41,7 @@ void rate_history_report(const struct rate_history *history, unsigned limit, str
     }
 }
 
-/* --- Reports --- */
+/* --- Encoding and decoding reports --- */
 
 void rate_step_encode(const struct rate_step *step, struct buffer *buffer)
 {
@@ -82,7 +82,7 @@ bool rate_step_next(struct slice *bytes, struct rate_step *step)
     return true;
 }
 
-/* --- The cluster --- */
+/* --- Summing the reports of all nodes --- */
 
 void rate_sum_init(struct rate_sum *sum, struct slice own, unsigned limit)
 {
@@ -105,8 +105,9 @@ static uint64_t ended_tasks(const struct rate_step *step)
     return step->counts[RATE_TASKS_SUCCEEDED] + step->counts[RATE_TASKS_FAILED];
 }
 
-/* All nodes count the same tasks, so one node's numbers are used: the leader's if it has answered,
- * as the others may have been behind or cut off. */
+/* True if the task counts and leader in @step should replace those in @other. All nodes count
+ * the same tasks, so one node's counts are used: preferably the leader's, because the others may
+ * have been lagging or partitioned. */
 static bool knows_better(const struct rate_step *step, const struct rate_step *other)
 {
     if ((step->leader[0] == '\0') != (other->leader[0] == '\0')) {

@@ -1,10 +1,10 @@
-/* Counts of requests and ended tasks in steps of 10 s: one node's last hour, its form in reports,
- * and the sum over several nodes.
+/* Counts of requests and finished tasks in 10 s intervals ("steps"): one node's last hour, its
+ * encoding in reports, and the sum over several nodes.
  *
  *   step   varints: number, the counts, term; u8 is_leader; the leader's name with a varint length
  *
- * Steps are numbered by the cluster's time, so they begin at the same moment on all nodes. A report
- * is a sequence of steps, oldest first; the last one is still running. One thread at a time. */
+ * Steps are numbered by cluster time, so they begin at the same moment on all nodes. A report is a
+ * sequence of steps, oldest first; the last one is still in progress. Not thread-safe. */
 #ifndef HOLDFAST_API_RATE_STEPS_H
 #define HOLDFAST_API_RATE_STEPS_H
 
@@ -15,16 +15,16 @@
 #define RATE_STEPS   360U
 #define RATE_BOUNDS  12U
 
-/* Upper bounds of the buckets of response time. One more bucket holds the rest. */
+/* Upper bounds of the response time buckets. An extra bucket counts slower responses. */
 extern const unsigned rate_bounds_ms[RATE_BOUNDS];
 
-/* Sent: never change the order. */
+/* Part of the wire protocol: never change the order. */
 enum rate_count {
     RATE_READS,
     RATE_WRITES,
     RATE_ERRORS,
     RATE_FIRST_BUCKET,
-    /* Each node counts its own requests, above, and the tasks of the whole cluster. */
+    /* The counts above are per node. The task counts below cover the whole cluster. */
     RATE_REQUEST_COUNTS = RATE_FIRST_BUCKET + RATE_BOUNDS + 1,
     RATE_TASKS_SUCCEEDED = RATE_REQUEST_COUNTS,
     RATE_TASKS_FAILED,
@@ -32,15 +32,15 @@ enum rate_count {
 };
 
 struct rate_step {
-    uint64_t number; /* Its beginning, divided by RATE_STEP_MS. */
+    uint64_t number; /* The step's start time divided by RATE_STEP_MS. */
     uint64_t counts[RATE_COUNTS];
-    /* As the node saw it at the end of the step: */
+    /* The Raft state on this node at the end of the step: */
     uint64_t term;
     bool is_leader;
-    char leader[LIMIT_NAME_BYTES + 1]; /* "": none. */
+    char leader[LIMIT_NAME_BYTES + 1]; /* The leader's name; "" if there was no leader. */
 };
 
-/* The last RATE_STEPS whole steps, and the running one. Zero it first. */
+/* A ring of the last RATE_STEPS complete steps and the current one. Initialize with zeros. */
 struct rate_history {
     /* Private. */
     unsigned n_steps;
@@ -48,31 +48,32 @@ struct rate_history {
     struct rate_step steps[RATE_STEPS + 1];
 };
 
-/* Consecutive whole steps of the cluster. */
+/* Consecutive complete steps, summed over all nodes. */
 struct rate_sum {
-    unsigned first; /* Steps before this one are older than all reports. */
+    unsigned first; /* Index of the first step to show: the earlier ones predate all reports. */
     unsigned n_steps;
     struct rate_step steps[RATE_STEPS];
 };
 
-/* The count that an answer after @nanoseconds belongs to. */
+/* Return the enum rate_count of the histogram bucket for a response time of @nanoseconds. */
 unsigned rate_bucket(uint64_t nanoseconds);
 
-/* The running step at @time_ms, for the caller to add to. If the time went back, later steps are
- * dropped. */
+/* Return the step that contains @time_ms, for the caller to update. If the time has moved
+ * backward, later steps are dropped. */
 struct rate_step *rate_history_step(struct rate_history *history, uint64_t time_ms);
 
-/* Append the running step, and at most @limit before it. */
+/* Append the current step, preceded by at most @limit earlier ones, to @report. */
 void rate_history_report(const struct rate_history *history, unsigned limit, struct buffer *report);
 
 void rate_step_encode(const struct rate_step *step, struct buffer *buffer);
-/* Read the first step of *@bytes, and move past it. False: there is no valid one. */
+/* Decode the first step in *@bytes and advance past it. Returns false if there is no valid step. */
 bool rate_step_next(struct slice *bytes, struct rate_step *step);
 
-/* Prepare for the @limit (up to RATE_STEPS) steps before the last one of the report @own. */
+/* Initialize @sum to cover the @limit (at most RATE_STEPS) steps before the current one, which
+ * is the last step in this node's report @own. */
 void rate_sum_init(struct rate_sum *sum, struct slice own, unsigned limit);
 
-/* Add the report of one node. False, and nothing is added: it is empty or not valid. */
+/* Add one node's report to @sum. Returns false and adds nothing if it is empty or invalid. */
 bool rate_sum_add(struct rate_sum *sum, struct slice report);
 
 #endif

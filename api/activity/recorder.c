@@ -10,7 +10,7 @@
 
 #define NS_PER_MS 1000000U
 
-/* An id is 96 random bits plus a count, so that nodes, threads and processes need not agree. */
+/* Request ids count up from a random 96-bit start, so nodes and threads need no coordination. */
 void recorder_init(struct recorder *recorder, struct activity *activity, uint64_t slow_ms)
 {
     char digits[HEX_NUMBER_BYTES];
@@ -61,7 +61,7 @@ void recorder_append_fields(struct buffer *line, const struct request_record *re
     for (unsigned i = 0; i < RECORD_TEXTS; i++) {
         if (record->texts[i].size > 0 || i == RECORD_TOKEN) {
             buffer_append_format(line, " %s=%s", names[i], record->texts[i].size > 0 ? "" : "-");
-            /* No text of a client may end its field, or reach a terminal as it is. */
+            /* Escape client input, so it cannot end the field or inject terminal codes. */
             percent_encode(record->texts[i], PERCENT_UNRESERVED "/(){}:@", line);
         }
     }
@@ -90,7 +90,8 @@ static uint64_t clamp(uint64_t value, uint64_t low, uint64_t high)
     return value > low ? value : low;
 }
 
-/* Divide the @served_ms that the node took. What was no wait for the cluster is execution. */
+/* Split the node's @served_ms into waiting for the leader, waiting for the commit, and
+ * execution, which is the remainder. */
 static void divide_time(const struct recorder *recorder, const struct request_waits *waits,
                         uint64_t served_ms, uint64_t waits_ms[RECORD_WAITS])
 {
@@ -188,14 +189,14 @@ static void check_time(struct recorder *recorder, const struct request *request,
 
 /* --- Rates --- */
 
-/* Probes, metrics and the console's files are not part of the API. */
+/* Only API requests are counted, not health probes, metrics or the console's files. */
 static bool is_counted(const struct request *request)
 {
     return request->route != NULL && strncmp(request->route, "/v1/", strlen("/v1/")) == 0 &&
            request->method != METHOD_OPTIONS;
 }
 
-/* Some reads are a POST, such as a transaction that only reads. */
+/* Some POST requests count as reads, such as a read-only transaction. */
 static bool is_read(const struct request *request)
 {
     return request->method == METHOD_GET || request->method == METHOD_HEAD ||
@@ -206,7 +207,7 @@ void recorder_answered(struct recorder *recorder, const struct request *request,
                        const struct response *response, uint64_t now_ns,
                        struct unsent_record *unsent)
 {
-    /* A 429 is delayed on purpose. */
+    /* A 429 is delayed on purpose, so its response time is not recorded. */
     bool is_timed = !request->is_long_poll && !request->is_survey && response->source == NULL &&
                     response->status != 429;
 

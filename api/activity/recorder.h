@@ -1,7 +1,7 @@
-/* What one api thread does for each answer: it gives the request its id, counts it, and logs and
- * keeps it if it was slow or is audited (activity.h).
+/* Records each response of one api thread: assigns the request id, updates the counters, and logs
+ * and stores slow or audited requests (activity.h).
  *
- * Records never contain the id of an end user: a user's token is named by its issuer. */
+ * Records never contain an end user's id: a JWT is identified by its issuer's name. */
 #ifndef HOLDFAST_API_RECORDER_H
 #define HOLDFAST_API_RECORDER_H
 
@@ -12,7 +12,7 @@
 
 #define RECORDER_SLOW_MS 500U
 
-/* A smaller answer fits into the buffers of the system, so it does not wait for its client. */
+/* Smaller responses fit into the kernel's socket buffer, so they never wait for the client. */
 #define RECORDER_LARGE_BYTES (64U << 10)
 
 struct recorder {
@@ -21,44 +21,45 @@ struct recorder {
     struct activity_counters *counters;
     uint64_t slow_ms;
     uint64_t next_number;
-    char id_prefix[8]; /* Random digits. */
+    char id_prefix[8]; /* Random hexadecimal digits. */
     struct log_limit log_limit;
 };
 
-/* The record of a large answer that its client has yet to read. Zero it first. */
+/* The record of a large response that is still being sent. Initialize with zeros. */
 struct unsent_record {
     /* Private. */
-    struct buffer encoded; /* Empty: there is none. */
+    struct buffer encoded; /* Empty if no record is pending. */
     uint64_t answered_ms;
     struct traceparent trace;
 };
 
-/* Before other threads use @activity. A request is slow if it takes longer than @slow_ms. */
+/* Call before other threads use @activity. A request is slow if it takes longer than @slow_ms. */
 void recorder_init(struct recorder *recorder, struct activity *activity, uint64_t slow_ms);
 
-/* Fill in request->id. */
+/* Assign a unique request->id. */
 void recorder_name(struct recorder *recorder, struct request *request);
 
-/* @request gets @response at @now_ns. If that is large, recorder_sent() must follow for @unsent. */
+/* Record that @request received @response at @now_ns. The timing of a large response is kept in
+ * @unsent, and the caller must later complete it with recorder_sent(). */
 void recorder_answered(struct recorder *recorder, const struct request *request,
                        const struct response *response, uint64_t now_ns,
                        struct unsent_record *unsent);
 
-/* All answers of a connection were sent, or it has ended. */
+/* Complete @unsent. Call when a connection has sent all its responses, or has closed. */
 void recorder_sent(struct recorder *recorder, struct unsent_record *unsent, uint64_t now_ms);
 
-/* Now and then: log how many slow requests got no line of their own. */
+/* Log how many slow requests the log's rate limit has suppressed. Call periodically. */
 void recorder_log_omitted(struct recorder *recorder);
 
-/* recorder_audit.c: log and keep what @request did, if it is audited. */
+/* Log and store @request if it is audited. Defined in recorder_audit.c. */
 void recorder_audit(struct recorder *recorder, const struct request *request,
                     const struct response *response);
-/* What all records of @request have. It borrows from the request. */
+/* Return a record with the common fields filled in. Its strings point into @request. */
 struct request_record recorder_describe(const struct request *request,
                                         const struct response *response);
-/* Append the texts of @record that are not empty, as " name=value" for a line of the log. */
+/* Append the token, the status and the other non-empty fields of @record to @line as name=value. */
 void recorder_append_fields(struct buffer *line, const struct request_record *record);
-/* Add the same, and @trace, as fields of the ecs format. They borrow from both. */
+/* Add @record and @trace as ECS log fields. The fields point into both arguments. */
 void recorder_add_fields(struct log_fields *fields, const struct request_record *record,
                          const struct traceparent *trace);
 

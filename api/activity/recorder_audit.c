@@ -1,5 +1,5 @@
-/* The records of audited requests. Deletions and actions on many tasks also get their line of the
- * log here; access_audit() writes those of refusals, backups and administration. */
+/* Stores the records of audited requests, and logs deletions and bulk task actions.
+ * access_audit() logs rejected requests, backups and administration. */
 #include "api/activity/recorder.h"
 
 #include <jansson.h>
@@ -14,7 +14,7 @@
 struct task_action {
     const char *route_end;
     const char *action;
-    const char *count; /* The member of the answer. */
+    const char *count; /* The response's JSON member that holds the number of affected tasks. */
 };
 
 static const struct task_action task_actions[] = {
@@ -28,7 +28,7 @@ static bool is_below(const struct request *request, const char *route)
     return request->route != NULL && strncmp(request->route, route, strlen(route)) == 0;
 }
 
-/* NULL if it has no JSON. */
+/* Parse the response body. Returns NULL if it is empty or not JSON. */
 static json_t *parse_body(const struct response *response)
 {
     const struct buffer *body = &response->body;
@@ -100,7 +100,7 @@ static void audit_tasks(struct recorder *recorder, const struct request *request
     json_decref(body);
 }
 
-/* What the path names. Keys of items are left out, as they often contain the id of a user. */
+/* Return the id of the resource in the path. Item keys are omitted: they often contain user ids. */
 static struct slice target_of(const struct request *request)
 {
     bool is_named = request->route != NULL && request->n_captures > 0 &&
