@@ -1,12 +1,13 @@
-/* What other handlers need from those of /v1/archives. */
+/* Functions of the /v1/archives handlers that other handlers use. */
 #ifndef HOLDFAST_API_ADMIN_ARCHIVES_H
 #define HOLDFAST_API_ADMIN_ARCHIVES_H
 
 #include "api/http/request.h"
 #include "storage/state/view.h"
 
-/* Respond with the newest full backup of this node that has every write of @view that is older than
- * @max_age_ms. False, without a response, if there is none. */
+/* Respond with this node's newest full backup, provided that it contains all writes in @view
+ * that are older than @max_age_ms. Returns false, without responding, if there is no such
+ * backup. */
 bool archives_answer_recent(struct request *request, const struct view *view, uint64_t max_age_ms);
 
 #endif

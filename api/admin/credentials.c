@@ -1,5 +1,5 @@
-/* Tokens and issuers: the two kinds of entries that let clients in. Only hashes of the secrets of
- * tokens come in and go out. */
+/* Handlers for tokens and issuers, the two kinds of client credentials. Requests and responses
+ * contain only the hash of a token's secret, never the secret. */
 #include "api/admin/handlers.h"
 #include "api/admin/issuer_fields.h"
 #include "api/admin/token_fields.h"
@@ -13,7 +13,7 @@
 
 /* --- Writes --- */
 
-/* What differs between writes of tokens and of issuers. */
+/* The parsing steps that differ between token writes and issuer writes. */
 struct noun {
     enum status (*take_name)(struct input *input, struct slice name, struct operation *operation);
     const struct outline *outline;
@@ -62,7 +62,7 @@ static enum status take_issuer_fields(struct input *input, const json_t *object,
 static const struct noun tokens = {take_token_name, token_outline, take_token_fields};
 static const struct noun issuers = {take_issuer_name, issuer_outline, take_issuer_fields};
 
-/* PUT, PATCH or DELETE. */
+/* Parse a PUT, PATCH or DELETE request into @operation. */
 static enum status make_operation(struct input *input, const struct noun *noun,
                                   struct operation *operation)
 {
@@ -121,7 +121,7 @@ void issuer_write(struct request *request)
     write_request(request, make_issuer_operation, WRITE_ANSWER_ROW);
 }
 
-/* --- GET of one --- */
+/* --- Reading one token or issuer --- */
 
 static void look_up_token(struct request *request, struct view *view)
 {
@@ -181,7 +181,7 @@ static bool add_token(void *data, const struct token_row *row)
 static enum status walk_tokens(struct view *view, uint64_t namespace_id, struct page_query *query,
                                struct page *page)
 {
-    (void)namespace_id; /* They are in none. */
+    (void)namespace_id; /* Tokens do not belong to a namespace. */
     return view_tokens(view, query->order, &query->position, add_token, page);
 }
 
@@ -212,7 +212,7 @@ static bool add_issuer(void *data, const struct issuer_row *row)
 static enum status walk_issuers(struct view *view, uint64_t namespace_id, struct page_query *query,
                                 struct page *page)
 {
-    (void)namespace_id; /* They are in none. */
+    (void)namespace_id; /* Issuers do not belong to a namespace. */
     return view_issuers(view, query->order, &query->position, add_issuer, page);
 }
 

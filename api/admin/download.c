@@ -1,13 +1,13 @@
-/* The file passes through three buffers, which change places instead of being copied:
+/* The file passes through three buffers, which are swapped instead of copied:
  *
  *     reader thread -> filling -> ready -> sending -> API thread
  *
  * The reader waits while "ready" is full, so a slow client costs no more memory than a fast one.
  *
- * What can go wrong:
- * - Reading fails before the first bytes: the request gets an error response.
- * - It fails later: the bytes before the failure are sent, and then the connection is closed.
- * - The client disconnects: the reader is canceled, and the download is freed when it has ended. */
+ * Failure handling:
+ * - If reading fails before the first bytes, the request gets an error response.
+ * - If it fails later, the bytes read so far are sent, and then the connection is closed.
+ * - If the client disconnects, the reader is canceled, and the download is freed once it exits. */
 #include "api/admin/download.h"
 
 #include <stdlib.h>
@@ -26,35 +26,35 @@
 struct download {
     struct api_thread *thread;
     pthread_t reader;
-    struct image_spool *spool; /* NULL for a full backup, which has the next two. */
+    struct image_spool *spool; /* NULL for a full backup, which uses @contents and @source. */
     struct contents *contents;
     struct contents_source source;
     bool is_head;
-    struct download_response response; /* The reader completes it before it first wakes the loop. */
+    struct download_response response; /* Filled in by the reader before its first wake-up. */
     atomic_bool is_canceled;
 
-    struct buffer filling; /* Only the reader uses it. */
+    struct buffer filling; /* Only the reader thread uses this buffer. */
 
-    pthread_mutex_t mutex; /* Guards what follows. */
+    pthread_mutex_t mutex; /* Guards the fields from here to @error. */
     pthread_cond_t was_taken;
     struct buffer ready;
     struct message wake;
-    bool is_waking; /* The message is in the mailbox, or about to be. */
+    bool is_waking; /* True if @wake is in the mailbox, or about to be posted. */
     bool is_done;
     enum status status;
     struct error error;
 
-    /* Only the API thread uses the rest. */
-    struct request *request; /* NULL once it has its response. */
+    /* Only the API thread uses the remaining fields. */
+    struct request *request; /* NULL once the response has been started. */
     struct body_source body;
     struct buffer sending;
-    size_t sent_bytes;   /* Of that buffer. */
-    uint64_t left_bytes; /* Of the body. */
+    size_t sent_bytes;   /* Bytes of @sending already passed to the connection. */
+    uint64_t left_bytes; /* Bytes of the body that remain to be sent. */
     bool has_body;
     bool has_reader;
 };
 
-static atomic_uint n_downloads; /* Of all API threads, because they share the memory. */
+static atomic_uint n_downloads; /* Counted across all API threads, since they share the memory. */
 
 static void lock(struct download *download)
 {
@@ -107,7 +107,7 @@ static void hand_over(struct download *download)
     buffer_clear(&download->filling);
 }
 
-/* HEAD reads one byte, so that it gets the same status as GET. */
+/* Choose the byte range to read. HEAD reads one byte, so that it gets the same status as GET. */
 static struct image_range choose(void *data, const struct image_label *label)
 {
     struct download *download = data;
@@ -233,7 +233,7 @@ static void on_gone(struct request *request)
     cancel(request->on_gone_data);
 }
 
-/* Either there are bytes, or the reader has ended. */
+/* Start the response. Called once the first bytes are ready or the reader has finished. */
 static void respond(struct download *download, bool has_bytes)
 {
     const struct download_response *response = &download->response;

@@ -46,7 +46,7 @@ static bool lists_file(const struct download_response *download, const char *lis
     return tag_is_listed(slice_of_string(list), slice_of_string(download->label.tag), weak_counts);
 }
 
-/* A range applies unless If-Range names another file. */
+/* Return the requested range, or the whole file if there is none or If-Range does not match. */
 static struct range range_of(const struct download_response *download)
 {
     const struct range whole = {.kind = RANGE_WHOLE};
@@ -159,7 +159,7 @@ void download_response_fail(struct request *request, const char *action, const c
     case STATUS_NOT_FOUND:
         request_fail(request, PROBLEM_NOT_FOUND, "%s", error->text);
         break;
-    case STATUS_IO: /* Usually of a network or a server, because a failing disk stops the node. */
+    case STATUS_IO: /* Usually a network or remote error: a failing local disk stops the node. */
     case STATUS_TIMEOUT:
     case STATUS_PERMISSION:
         request_fail(request, PROBLEM_NOT_READY, "could not read the %s: %s", noun, error->text);

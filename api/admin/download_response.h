@@ -1,4 +1,4 @@
-/* The HTTP side of a download: its conditions, its range, and the head of its response. */
+/* The HTTP side of a download: conditional headers, byte ranges and response headers. */
 #ifndef HOLDFAST_API_DOWNLOAD_RESPONSE_H
 #define HOLDFAST_API_DOWNLOAD_RESPONSE_H
 
@@ -6,15 +6,15 @@
 #include "storage/snapshot/image_receiver.h"
 
 struct download_response {
-    /* Set by the caller, and borrowed. */
+    /* Set by the caller. The strings are borrowed. */
     const char *noun; /* For messages: "snapshot" or "export". */
     const char *content_type;
-    const char *file_name; /* NULL: it is named after its revision. */
+    const char *file_name; /* If NULL, the file name is derived from the revision. */
     const char *backup_id; /* For Content-Location, or NULL. */
     /* Set by download_response_choose(). */
-    unsigned status; /* 0 until then. */
+    unsigned status; /* The HTTP status; 0 until it has been chosen. */
     struct image_label label;
-    struct image_range range; /* Of the body. Empty if the status is neither 200 nor 206. */
+    struct image_range range; /* The bytes to send. Empty unless the status is 200 or 206. */
     /* Private. Copies of the request's header fields, or NULL. */
     char *if_match;
     char *if_none_match;
@@ -22,18 +22,18 @@ struct download_response {
     char *wanted_range;
 };
 
-/* Copy the conditions, so that another thread can evaluate them. */
+/* Copy the request's conditional and Range headers, so that another thread can evaluate them. */
 void download_response_open(struct download_response *download, const struct request *request);
 void download_response_close(struct download_response *download);
 
-/* Any thread: evaluate the conditions for the file with @label. */
+/* Choose the status and range by evaluating those headers for the file @label. Any thread. */
 void download_response_choose(struct download_response *download, const struct image_label *label);
 
-/* Respond with what was chosen. @body is taken; it is NULL if the range is empty. */
+/* Respond with the chosen status. Takes ownership of @body, which is NULL if the range is empty. */
 void download_response_send(const struct download_response *download, struct request *request,
                             struct body_source *body);
 
-/* Respond that the @noun could not be written or read; @action says which. */
+/* Respond with the error for @status. @action ("read" or "write") and @noun go into the message. */
 void download_response_fail(struct request *request, const char *action, const char *noun,
                             enum status status, const struct error *error);
 

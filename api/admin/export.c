@@ -1,12 +1,12 @@
-/* GET /v1/namespaces/{ns}/export: one namespace in JSON Lines, from a file that is made for it like
- * a snapshot (snapshot.c), but by a thread of its own. */
+/* GET /v1/namespaces/{ns}/export: one namespace as JSON Lines. As for a snapshot (snapshot.c),
+ * the data is first written to a file, but by a separate exports thread. */
 #include "api/admin/handlers.h"
 #include "api/admin/images.h"
 #include "api/input/consistency.h"
 #include "api/render/page.h"
 #include "api/thread/context.h"
 
-/* False: the request was refused. */
+/* Parse the parameters into the export's name, @source. If invalid, responds and returns false. */
 static bool read_source(struct request *request, char source[IMAGE_SOURCE_BYTES])
 {
     static const char *const names[] = {"compression", "consistency", "min_revision", NULL};
@@ -17,7 +17,7 @@ static bool read_source(struct request *request, char source[IMAGE_SOURCE_BYTES]
 
     input_init(&input, request);
     status = input_allow(&input, names);
-    (void)input_parameter(&input, "compression", &compression); /* Else the default stays. */
+    (void)input_parameter(&input, "compression", &compression); /* Keeps the default if absent. */
     is_compressed = slice_equals_string(compression, "zstd");
     if (status == STATUS_OK && !is_compressed && !slice_equals_string(compression, "none")) {
         status = input_refuse(&input, PROBLEM_INVALID_FIELD, "compression",

@@ -1,6 +1,7 @@
 /* The handlers of members, tokens, issuers, snapshots and archives.
  *
- * A handler answers exactly once, at once or later from the same thread (api/http/request.h). */
+ * A handler responds exactly once, immediately or later, on the same thread
+ * (api/http/request.h). */
 #ifndef HOLDFAST_API_ADMIN_HANDLERS_H
 #define HOLDFAST_API_ADMIN_HANDLERS_H
 

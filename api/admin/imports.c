@@ -1,5 +1,4 @@
-/* Imports: the handlers turn lines of an export into the operations that storage/import executes.
- */
+/* The import handlers. They turn the lines of an export into operations for storage/import. */
 #include <stdio.h>
 
 #include "api/admin/handlers.h"
@@ -14,13 +13,13 @@
 #include "storage/schema/feature.h"
 #include "storage/state/import_progress.h"
 
-/* What a command has besides the record of an answer: its namespace, and the numbers of the import
- * and the batch. */
+/* Room that a command needs besides a stored idempotent response: for the namespace, the import
+ * id and the batch number. */
 #define ENVELOPE_BYTES 1024u
 
 static const char *const no_parameters[] = {NULL};
 
-/* --- Beginning --- */
+/* --- Starting an import --- */
 
 static enum status take_mode(const struct place *place, enum import_mode *mode)
 {
@@ -49,7 +48,7 @@ static void copy_header(struct input *input, const struct export_header *header,
     memcpy(begin->quotas, header->quotas, sizeof begin->quotas);
 }
 
-/* The field "namespace.name" of the line is "/header/namespace/name" of the body. */
+/* Reject the header line. Its field "namespace.name" becomes the pointer /header/namespace/name. */
 static enum status refuse_header(struct input *input, const struct export_refusal *refusal)
 {
     char pointer[sizeof refusal->field + 16];
@@ -134,7 +133,7 @@ static void compress_event(struct input *input, struct import_event *event)
     memcpy(event->plain_hash, compressed.plain_hash, sizeof event->plain_hash);
 }
 
-/* Append the record of the line @text to @records. */
+/* Parse the export line @text, and append its encoded record to @records. */
 static enum status take_line(struct input *input, struct export_parser *parser, struct slice text,
                              struct buffer *records)
 {
@@ -154,7 +153,7 @@ static enum status take_line(struct input *input, struct export_parser *parser, 
         compress_event(input, &record->event);
     } else if (record->kind == IMPORT_ANSWER &&
                record->answer.stored.size > LIMIT_COMMAND_BYTES - ENVELOPE_BYTES) {
-        record->answer.stored = slice_of(NULL, 0); /* Execution reports it as skipped. */
+        record->answer.stored = slice_of(NULL, 0); /* Too large: execution reports it as skipped. */
     }
     if (import_record_level(record) > input->feature_level) {
         input->feature_level = import_record_level(record);
@@ -186,7 +185,7 @@ static enum status take_lines(struct input *input, struct buffer *records)
     return status;
 }
 
-/* The import that the path names. */
+/* Set up an operation of @kind on the import whose id is in the path. */
 static enum status take_import(struct input *input, enum operation_kind kind,
                                struct operation *operation)
 {
@@ -232,7 +231,7 @@ void import_batch_put(struct request *request)
     write_request(request, batch_operation, WRITE_ANSWER_ROW);
 }
 
-/* --- The end --- */
+/* --- Finishing or discarding an import --- */
 
 static enum status end_operation(struct input *input, struct operation *operation)
 {
@@ -254,7 +253,7 @@ void import_delete(struct request *request)
     write_request(request, discard_operation, WRITE_ANSWER_ROW);
 }
 
-/* --- Reading --- */
+/* --- Reading an import's progress --- */
 
 static void look_up(struct request *request, struct view *view)
 {

@@ -18,7 +18,7 @@ const struct outline issuer_outline[] = {OUTLINE_TEXT("keys"),
                                          OUTLINE_ARRAY("origins", LIMIT_ORIGINS_BYTES, NULL),
                                          {0}};
 
-/* As tokens can have it: a line of text. */
+/* True if @value is a non-empty UTF-8 string within the size limit, without control characters. */
 static bool is_claim(const json_t *value)
 {
     struct slice text = place_string(value);
@@ -40,7 +40,7 @@ static enum status take_claim(const struct place *place, const char *name, const
     if (!is_claim(value)) {
         (void)snprintf(detail, sizeof detail,
                        "%s must be %s: a string of 1 to %u bytes without control characters", name,
-                       meaning, LIMIT_ISSUER_TEXT_BYTES); /* Fits. */
+                       meaning, LIMIT_ISSUER_TEXT_BYTES); /* Cannot be truncated. */
         return place_refuse(place, name, detail);
     }
     *field = (struct text_field){FIELD_SET, place_string(value)};
@@ -74,7 +74,8 @@ static enum status take_audience(const struct place *place, struct text_field *f
                                        LIMIT_ISSUER_AUDIENCES, LIMIT_ISSUER_TEXT_BYTES);
 }
 
-/* The default claim needs no new feature level, also when a request names it. */
+/* Treat an explicit "aud" or null as the default audience claim, so that the request also works
+ * below FEATURE_LEVEL_AUDIENCES. */
 static void omit_default_claim(const struct place *place, struct text_field *claim)
 {
     if (claim->kind == FIELD_NULL || slice_equals_string(claim->value, ISSUER_AUDIENCE)) {
@@ -139,7 +140,8 @@ static const struct words_rule origins_rule = {
     .most_bytes = LIMIT_ORIGINS_BYTES,
 };
 
-/* What PATCH does not mention stays, and null brings the default back, if there is one. */
+/* True if the field @name must be parsed. PATCH leaves absent fields unchanged. For a field with
+ * a default, null restores that default; this function then sets field->kind itself. */
 static bool is_given(const struct place *place, enum fields_use use, const char *name,
                      bool has_default, struct text_field *field)
 {
@@ -188,7 +190,7 @@ static enum status take_keys_url(const struct place *place, enum fields_use use,
 
     if (!is_given(place, use, "keys_url", true, field)) {
         if (api_feature_level(place->input->request->thread) < FEATURE_LEVEL_KEYS_URL) {
-            field->kind = FIELD_ABSENT; /* There is none to remove. */
+            field->kind = FIELD_ABSENT; /* At this feature level, there is no keys_url to remove. */
         }
         return STATUS_OK;
     }

@@ -10,13 +10,13 @@
 const struct outline token_outline[] = {
     OUTLINE_ARRAY("rights", RIGHTS_BYTES, NULL), OUTLINE_ARRAY("sha256", TOKEN_HASHES, NULL), {0}};
 
-/* The element @index of the list @name, or the list itself if that is no element. */
+/* Reject the request, naming element @index of the array @name as the invalid field. */
 static enum status refuse_at(const struct place *place, const char *name, size_t index,
                              const char *detail)
 {
     char element[32];
 
-    (void)snprintf(element, sizeof element, "%s/%zu", name, index); /* Fits. */
+    (void)snprintf(element, sizeof element, "%s/%zu", name, index); /* Cannot be truncated. */
     return place_refuse(place, element, detail);
 }
 
@@ -66,7 +66,7 @@ static enum status take_hashes(const struct place *place, struct text_field *fie
     return STATUS_OK;
 }
 
-/* Requests without a token have no secret, and what they may do never ends by itself. */
+/* The token "anonymous" holds the rights of requests without a token: it has no hash and no TTL. */
 static enum status check_anonymous(const struct place *place)
 {
     if (json_array_size(place_get(place, "sha256")) > 0) {
