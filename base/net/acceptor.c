@@ -9,13 +9,13 @@
 #include "base/net/address.h"
 
 #define REST_MS 100
-#define AT_ONCE 64 /* Connections taken in one turn of the loop, which has other work. */
+#define AT_ONCE 64 /* Connections accepted per loop iteration, so that other work can run. */
 
 static void on_readable(uv_poll_t *poll, int status, int events);
 
 static void watch(struct acceptor *acceptor)
 {
-    /* Fails for a closing handle only. */
+    /* Fails only if the handle is closing. */
     CHECK(uv_poll_start(&acceptor->poll, UV_READABLE, on_readable) == 0);
 }
 
@@ -34,8 +34,8 @@ static void rest(struct acceptor *acceptor, const char *why)
     CHECK(uv_timer_start(&acceptor->rest, on_rested, REST_MS, 0) == 0);
 }
 
-/* Of what accept4() may fail with, this stays as it is for a while. After other errors the
- * connection is out of the queue: it broke before it was taken. */
+/* True for accept4() errors that persist for a while, so that retrying at once would spin. After
+ * other errors, the backlog is empty or the broken connection has been dropped from it. */
 static bool is_lasting(int number)
 {
     return number == EMFILE || number == ENFILE || number == ENOBUFS || number == ENOMEM;
@@ -45,7 +45,7 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 {
     struct acceptor *acceptor = poll->data;
 
-    (void)events; /* It asked for one kind. */
+    (void)events; /* Only UV_READABLE was requested. */
     if (status != 0) {
         rest(acceptor, uv_strerror(status));
         return;

@@ -1,8 +1,8 @@
-/* Takes the connections that arrive at a listening socket, on a libuv loop.
+/* Accepts connections on a listening socket, on a libuv loop. Use it only on the loop's thread.
  *
- * When the process has no descriptors left, arriving connections wait in the system's queue and are
- * looked at again a moment later. libuv's own listener ends them, or asks the system again and
- * again while its loop does nothing else. The loop's thread alone. */
+ * When the process is out of file descriptors, new connections stay in the kernel's backlog, and
+ * accepting is retried after a short delay. libuv's own listener would close them, or spin on
+ * accept() and starve the loop. */
 #ifndef HOLDFAST_BASE_ACCEPTOR_H
 #define HOLDFAST_BASE_ACCEPTOR_H
 
@@ -12,29 +12,29 @@
 #include "base/os/log.h"
 
 struct acceptor {
-    void *data; /* The owner's. */
+    void *data; /* Set by the owner; passed to the callbacks. */
     /* Private. */
     int fd;
     uv_poll_t poll;
     uv_timer_t rest;
-    unsigned handles; /* Not yet closed. */
+    unsigned handles; /* Number of libuv handles that are not closed yet. */
     struct log_limit limit;
     void (*on_connection)(void *data, int fd);
     void (*closed)(void *data);
 };
 
-/* Listen on @fd, a bound socket that belongs to the acceptor from now on, also if this fails; then
- * close the acceptor all the same. @on_connection owns what it gets: a socket that does not block,
- * and is closed when the process starts another program. STATUS_BUSY: the address is taken;
- * STATUS_IO. */
+/* Listen on the bound socket @fd. The acceptor takes ownership of @fd, and acceptor_close() must
+ * be called even if this fails. @on_connection owns each socket it receives, which is non-blocking
+ * and close-on-exec. Returns STATUS_BUSY if the address is in use, and STATUS_IO for other
+ * errors. */
 MUST_USE enum status acceptor_open(struct acceptor *acceptor, uv_loop_t *loop, int fd, int backlog,
                                    void (*on_connection)(void *data, int fd), struct error *error);
 
-/* The port that it listens on. */
+/* The local port of the listening socket. */
 unsigned acceptor_port(const struct acceptor *acceptor);
 
-/* Stop listening at once. @closed (or NULL) runs later, from the loop, with the owner's data; then
- * the memory is free. */
+/* Stop listening immediately. @closed, which may be NULL, is called later from the loop with
+ * acceptor->data. Only then may the acceptor be freed. */
 void acceptor_close(struct acceptor *acceptor, void (*closed)(void *data));
 
 #endif

@@ -13,7 +13,7 @@
 #define PORT_BYTES 6
 #define NAME_BYTES "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_."
 
-/* --- Parsing: each step gives what is wrong, or NULL ------------------------------------------ */
+/* --- Parsing: each step returns an error message, or NULL on success --- */
 
 static bool starts_with_word(struct slice text, const char *word)
 {
@@ -53,7 +53,7 @@ static const char *copy_host(struct slice host, struct address *address)
     if (host.size == 0) {
         return "the host is missing";
     }
-    if (host.size > ADDRESS_HOST_BYTES - (is_ipv6 ? 2 : 0)) { /* It is written with brackets. */
+    if (host.size > ADDRESS_HOST_BYTES - (is_ipv6 ? 2 : 0)) { /* Leave room for brackets. */
         return "the host is too long";
     }
     memcpy(address->host, host.data, host.size);
@@ -70,8 +70,8 @@ static const char *copy_host(struct slice host, struct address *address)
                : "a host name may contain only letters, digits, \"-\", \".\" and \"_\"";
 }
 
-/* What only looks like a host is refused here: a resolver would take "7080" for 0.0.27.168, and ask
- * the network for "10.0.0.256". */
+/* Reject numeric strings that are not valid hosts: a resolver would read "7080" as 0.0.27.168,
+ * and would query DNS for "10.0.0.256". */
 static const char *check_digits(const char *host, bool has_port)
 {
     struct in_addr number;
@@ -87,7 +87,7 @@ static const char *check_digits(const char *host, bool has_port)
     if (dots == 0 && is_number && !has_port && ntohl(number.s_addr) - 1 < UINT16_MAX) {
         return "the host is missing before the port, as in 127.0.0.1:7080";
     }
-    /* No host has an address that begins with 0. */
+    /* Addresses in 0.0.0.0/8 are invalid, except for the wildcard 0.0.0.0. */
     return (dots == 3 && !is_number) ||
                    (is_number && number.s_addr != 0 && ntohl(number.s_addr) >> 24 == 0)
                ? "the host is not a valid IPv4 address"
@@ -99,7 +99,7 @@ bool address_is_wrong_number(const char *host)
     return check_digits(host, true) != NULL;
 }
 
-/* HOST or [HOST], at the start of @text, which then is what follows. */
+/* Parse HOST or [HOST] at the start of @text, and advance @text past it. */
 static const char *take_host(struct slice *text, struct address *address)
 {
     bool has_bracket = text->size > 0 && text->data[0] == '[';
@@ -119,7 +119,7 @@ static const char *take_host(struct slice *text, struct address *address)
     return copy_host(host, address);
 }
 
-/* ":PORT", or nothing if there is a default. */
+/* Parse ":PORT". @text may be empty if *@port holds a nonzero default. */
 static const char *take_port(struct slice text, bool may_be_0, uint16_t *port)
 {
     unsigned value = 0;
@@ -140,7 +140,7 @@ static const char *take_port(struct slice text, bool may_be_0, uint16_t *port)
     return NULL;
 }
 
-/* ":PORT" and "*:PORT". */
+/* True for ":PORT" and "*:PORT", which other programs accept as the wildcard address. */
 static bool is_any_in_other_programs(struct slice text)
 {
     size_t size = text.size > 0 && text.data[0] == '*';
@@ -219,7 +219,7 @@ enum status address_parse_urls(const char *list, struct address *addresses, size
     return status;
 }
 
-/* --- Writing and looking up ------------------------------------------------------------------- */
+/* --- Formatting and resolving --- */
 
 char *address_format(const struct address *address, char text[LIMIT_ADDRESS_BYTES + 1])
 {
@@ -235,7 +235,7 @@ char *address_format_url(const struct address *address, char url[ADDRESS_URL_BYT
 {
     char text[LIMIT_ADDRESS_BYTES + 1];
 
-    (void)snprintf(url, ADDRESS_URL_BYTES, "%s%s", /* Fits. */
+    (void)snprintf(url, ADDRESS_URL_BYTES, "%s%s", /* Cannot be truncated. */
                    address->scheme == ADDRESS_HTTPS ? "https://" : "http://",
                    address_format(address, text));
     return url;
@@ -320,7 +320,7 @@ bool address_is_any(const struct address *address)
     struct sockaddr_in6 ipv6;
     struct in_addr ipv4;
 
-    if (inet_aton(address->host, &ipv4) != 0) { /* "0", too. */
+    if (inet_aton(address->host, &ipv4) != 0) { /* Also accepts "0". */
         return ipv4.s_addr == htonl(INADDR_ANY);
     }
     return uv_ip6_addr(address->host, 0, &ipv6) == 0 && IN6_IS_ADDR_UNSPECIFIED(&ipv6.sin6_addr);
@@ -342,7 +342,7 @@ enum status address_resolve_blocking(const struct address *address, struct socka
     if (address_is_literal(address, socket)) {
         return STATUS_OK;
     }
-    (void)snprintf(port, sizeof port, "%u", (unsigned)address->port); /* Fits. */
+    (void)snprintf(port, sizeof port, "%u", (unsigned)address->port); /* Cannot be truncated. */
     hints.ai_flags = AI_PASSIVE;
     rv = getaddrinfo(address->host, port, &hints, &results);
     if (rv != 0) {

@@ -22,7 +22,7 @@
 struct authority_key {
     EVP_PKEY *key;
     X509 *certificate;
-    uint8_t secret[TLS_SECRET_BYTES]; /* The key's number. */
+    uint8_t secret[TLS_SECRET_BYTES]; /* The private key's scalar. */
     char id[AUTHORITY_ID_BYTES + 1];
 };
 
@@ -30,7 +30,7 @@ struct authority {
     atomic_uint n_holders;
     unsigned n;
     struct authority_key keys[AUTHORITY_KEYS];
-    EVP_PKEY *server_key; /* Of the certificates that it signs. */
+    EVP_PKEY *server_key; /* Key of the server certificates that this authority signs. */
 };
 
 /* --- Certificates --- */
@@ -47,7 +47,7 @@ static void add_extension(X509 *certificate, X509 *issuer, int kind, const char 
     X509_EXTENSION_free(extension);
 }
 
-/* Without times, and not signed yet. */
+/* Create an unsigned certificate without a validity period. */
 static X509 *begin_certificate(EVP_PKEY *key, const char *name)
 {
     X509 *certificate = X509_new();
@@ -67,7 +67,7 @@ static X509 *begin_certificate(EVP_PKEY *key, const char *name)
     return certificate;
 }
 
-/* Nothing here can expire: what a member trusts is the key. */
+/* Create the self-signed CA certificate. It never expires, because members trust the key itself. */
 static X509 *certify_itself(EVP_PKEY *key, const char *id)
 {
     char name[64];
@@ -85,7 +85,8 @@ static X509 *certify_itself(EVP_PKEY *key, const char *id)
     return certificate;
 }
 
-/* Of a client's own words, so they must not go through the text form of extensions. */
+/* Build a subject alternative name directly. @text may come from a client, so it must not pass
+ * through OpenSSL's configuration syntax for extensions. */
 static GENERAL_NAME *name_of(const char *text)
 {
     GENERAL_NAME *name = GENERAL_NAME_new();
@@ -113,11 +114,11 @@ static void add_names(X509 *certificate, const char *const *names, unsigned n)
     }
     CHECK(X509_add1_ext_i2d(certificate, NID_subject_alt_name, list, 0, X509V3_ADD_DEFAULT) == 1);
     GENERAL_NAMES_free(list);
-    ERR_clear_error(); /* Of what is no address. */
+    ERR_clear_error(); /* Parsing a host name as an IP address may have queued errors. */
 }
 
-/* A certificate that was made with other tools may have none. OpenSSL takes an identifier of up to
- * two bytes for none, too. */
+/* A certificate created with other tools may lack a subject key identifier. OpenSSL also treats
+ * an identifier of up to two bytes as missing. */
 static bool has_key_id(X509 *certificate)
 {
     const ASN1_OCTET_STRING *id = X509_get0_subject_key_id(certificate);
@@ -157,7 +158,7 @@ static void name_key(struct authority_key *key)
     int size = i2d_PUBKEY(key->key, &public);
 
     CHECK(size > 0);
-    (void)SHA256(public, (size_t)size, hash); /* Gives @hash. */
+    (void)SHA256(public, (size_t)size, hash); /* Returns @hash. */
     OPENSSL_free(public);
     hex_text(hash, AUTHORITY_ID_BYTES / 2, key->id);
     CHECK(EVP_PKEY_get_bn_param(key->key, OSSL_PKEY_PARAM_PRIV_KEY, &number) == 1);
@@ -165,7 +166,8 @@ static void name_key(struct authority_key *key)
     BN_clear_free(number);
 }
 
-/* Takes both. */
+/* Takes ownership of @key and @certificate. A NULL @certificate is replaced by a self-signed
+ * one. */
 static void add_key(struct authority *authority, EVP_PKEY *key, X509 *certificate)
 {
     struct authority_key *added = &authority->keys[authority->n++];
@@ -257,9 +259,9 @@ void authority_release(struct authority *authority)
     free(authority);
 }
 
-/* --- The file --- */
+/* --- Reading and writing authority.pem --- */
 
-/* Reading a key does not check that its private number is in range and matches its public point. */
+/* Parsing does not check that the private scalar is in range and matches the public point. */
 static bool is_intact(EVP_PKEY *key)
 {
     EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL);
@@ -269,7 +271,8 @@ static bool is_intact(EVP_PKEY *key)
     return is_valid;
 }
 
-/* A key and its certificate, which may come in either order. False: there is no other one. */
+/* Read the next key and its certificate, which may be in either order in the file. Returns false
+ * if no key is left, or if the pair is invalid; only the latter sets @error. */
 static bool read_one(BIO *keys, BIO *certificates, struct authority *authority, struct error *error)
 {
     EVP_PKEY *key = PEM_read_bio_PrivateKey(keys, NULL, NULL, "");
@@ -280,11 +283,10 @@ static bool read_one(BIO *keys, BIO *certificates, struct authority *authority, 
     }
     if (certificate == NULL || X509_check_private_key(certificate, key) != 1 ||
         !EVP_PKEY_is_a(key, "EC") || EVP_PKEY_get_bits(key) != 256 || !is_intact(key)) {
+        /* The caller reads the status from @error. */
         (void)error_set(
             error, STATUS_INVALID,
-            "one of its keys has no certificate, is damaged, or has an unsupported type"); /* Told
-                                                                                              below.
-                                                                                            */
+            "one of its keys has no certificate, is damaged, or has an unsupported type");
         EVP_PKEY_free(key);
         X509_free(certificate);
         return false;
@@ -293,7 +295,7 @@ static bool read_one(BIO *keys, BIO *certificates, struct authority *authority, 
     return true;
 }
 
-/* Of a file that was copied in part, the rest must not pass for the whole. */
+/* Count the PEM blocks, so that a partly copied file is not mistaken for one with fewer keys. */
 static unsigned count_parts(struct slice pem)
 {
     static const char begin[] = "-----BEGIN ";

@@ -1,9 +1,9 @@
-/* The authority of a cluster: private keys that all members have in one file, authority.pem. Who
- * has one of them may be a node, and answer clients as the cluster.
+/* A cluster's authority: the private keys that all members share in the file authority.pem. Any one
+ * of the keys is enough to act as a node, and to serve clients as the cluster.
  *
- * The first key signs certificates for clients and connects to nodes; the others are accepted, too,
- * so that a key can be replaced while all goes on. Never changed: any thread may use it, and who
- * keeps it holds it. */
+ * The first key signs server certificates and authenticates outgoing peer connections. The others
+ * are accepted too, so keys can be rotated without downtime. An authority is immutable and
+ * reference-counted, and any thread may use it. */
 #ifndef HOLDFAST_BASE_AUTHORITY_H
 #define HOLDFAST_BASE_AUTHORITY_H
 
@@ -16,13 +16,14 @@
 
 struct authority;
 
-/* With one new key. */
+/* Create an authority with one newly generated key. */
 struct authority *authority_new(void);
-/* Read the contents of the file. STATUS_INVALID: it is none. */
+/* Parse the contents of authority.pem. Returns STATUS_INVALID if malformed or incomplete. */
 MUST_USE enum status authority_parse(struct slice pem, struct authority **authority,
                                      struct error *error);
-/* The same with another key at the end, or without the first one. STATUS_INVALID: there are
- * AUTHORITY_KEYS already, or there is only one. */
+/* Set @next to a copy of @authority with a new key appended (extend), or without the first key
+ * (reduce). Returns STATUS_INVALID if the copy would have more than AUTHORITY_KEYS keys, or
+ * none. */
 MUST_USE enum status authority_extend(const struct authority *authority, struct authority **next,
                                       struct error *error);
 MUST_USE enum status authority_reduce(const struct authority *authority, struct authority **next,
@@ -31,23 +32,23 @@ MUST_USE enum status authority_reduce(const struct authority *authority, struct 
 struct authority *authority_hold(struct authority *authority);
 void authority_release(struct authority *authority); /* Accepts NULL. */
 
-/* Append the contents of the file; or what clients need to know the cluster by (ca.pem), which is
- * no secret. */
+/* Append the contents of authority.pem to @pem. The _public variant appends only the CA
+ * certificates (ca.pem), which are not secret and let clients verify the cluster. */
 void authority_write(const struct authority *authority, struct buffer *pem);
 void authority_write_public(const struct authority *authority, struct buffer *pem);
 
-/* The name of a key, by which nodes tell which one they mean. */
+/* The number of keys, and the id of the key at index @key. Nodes refer to keys by their ids. */
 unsigned authority_count(const struct authority *authority);
 const char *authority_id(const struct authority *authority, unsigned key);
-/* A secret for @purpose that only those can know who have this key. */
+/* Derive a secret for @purpose from the private key at index @key. */
 void authority_derive(const struct authority *authority, unsigned key, const char *purpose,
                       uint8_t secret[TLS_SECRET_BYTES]);
-/* The same by a key's name; false if there is none. */
+/* Like authority_derive(), but for the key with @id. Returns false if there is no such key. */
 bool authority_find(const struct authority *authority, struct slice id, const char *purpose,
                     uint8_t secret[TLS_SECRET_BYTES]);
 
-/* A certificate of the cluster for clients that reach it by these host names and addresses, of
- * which there are @n. It is good for a year before and after @now_s. */
+/* Issue a server certificate for the @n host names and IP addresses in @names. It is valid from
+ * a year before @now_s until a year after. */
 struct certificate *authority_certify(const struct authority *authority, const char *const *names,
                                       unsigned n, int64_t now_s);
 

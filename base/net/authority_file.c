@@ -23,11 +23,11 @@
 struct authority_file {
     char *path;
     pthread_mutex_t mutex;
-    struct authority *authority; /* NULL: there is none. */
+    struct authority *authority; /* NULL until the file has been loaded. */
     atomic_uint version;
-    /* Of who looks: */
-    struct buffer text; /* Of the file, when it was last read. */
-    bool is_told;       /* That others can read it, or why it cannot be read. */
+    /* Used only by the thread that reloads the file. */
+    struct buffer text; /* File contents at the last successful load. */
+    bool is_told;       /* The current failure to reload has been logged. */
 };
 
 static void forget_text(struct buffer *text)
@@ -38,7 +38,7 @@ static void forget_text(struct buffer *text)
     buffer_close(text);
 }
 
-/* Takes @next. */
+/* Takes over the caller's reference to @next. */
 static void replace(struct authority_file *file, struct authority *next)
 {
     struct authority *last;
@@ -87,7 +87,7 @@ enum status authority_file_read(const char *path, struct authority **authority, 
     return status;
 }
 
-/* STATUS_NOT_FOUND: there is none. */
+/* Load the file, unless it is unchanged. Returns STATUS_NOT_FOUND if it does not exist. */
 static enum status read_file(struct authority_file *file, struct error *error)
 {
     struct buffer text = BUFFER_EMPTY;
@@ -195,7 +195,7 @@ void authority_file_note(const char *directory, const char *path)
     char *note = files_join(directory, NOTE);
     struct error error;
 
-    (void)unlink(note); /* Of the last start, if there is one. */
+    (void)unlink(note); /* The previous start may have left this file. */
     if (path != NULL && strcmp(path, usual) != 0 && write_note(note, path, &error) != STATUS_OK) {
         log_warn("tls",
                  "could not record the path of the authority, so \"holdfast tls ca\" will need it "
@@ -220,7 +220,7 @@ char *authority_file_locate(const char *directory)
     return (char *)path.data;
 }
 
-/* As root makes it for the user of the daemon. */
+/* If running as root, give the file to the owner of its directory, so the daemon can read it. */
 static void give_to_owner(int fd, const char *path)
 {
     const char *end = strrchr(path, '/');
@@ -245,7 +245,7 @@ static enum status write_beside(const char *path, const char *beside,
     enum status status;
     int fd;
 
-    (void)unlink(beside); /* Of an attempt that was cut off. */
+    (void)unlink(beside); /* An interrupted write may have left this file. */
     fd = open(beside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
     if (fd < 0) {
         return files_error("create", beside, error);
@@ -275,7 +275,7 @@ enum status authority_file_store(const char *path, const struct authority *autho
     if (status == STATUS_OK) {
         status = files_sync_parent(path, error);
     } else {
-        (void)unlink(beside); /* It may not be there. */
+        (void)unlink(beside); /* The file may not exist. */
     }
     free(beside);
     return status;

@@ -1,42 +1,45 @@
-/* The file with a node's authority, which may come, change and be replaced while the node runs. A
- * file that cannot be read changes nothing, and the log says why. */
+/* Loads a node's authority.pem, which may be created, changed or replaced while the node runs.
+ * If a reload fails, the previous authority stays in use and the reason is logged. */
 #ifndef HOLDFAST_BASE_AUTHORITY_FILE_H
 #define HOLDFAST_BASE_AUTHORITY_FILE_H
 
 #include "base/net/authority.h"
 
-/* Whoever calls authority_file_look() does so at least this often. */
+/* Interval at which the owner should call authority_file_look(). */
 #define AUTHORITY_LOOK_MS 10000u
 
 struct authority_file;
 
-/* Read it, if it is there. STATUS_INVALID: it is no authority.pem; STATUS_PERMISSION, STATUS_IO. */
+/* Load the file at @path; a missing file is not an error. Returns STATUS_INVALID if it is not a
+ * valid authority.pem, and STATUS_PERMISSION or STATUS_IO if it cannot be read. */
 MUST_USE enum status authority_file_open(const char *path, struct authority_file **file,
                                          struct error *error);
 void authority_file_close(struct authority_file *file); /* Accepts NULL. */
 
-/* Any thread: what it holds, to be released; NULL: there is none. */
+/* Returns the current authority, or NULL. The caller must release it. Thread-safe. */
 struct authority *authority_file_get(struct authority_file *file);
-/* Any thread: grows whenever authority_file_get() would give something else. */
+/* A counter that increases whenever the authority is replaced. Thread-safe. */
 unsigned authority_file_version(const struct authority_file *file);
 
-/* One thread, which may wait for a disk: look whether it has changed. */
+/* Reload the file if it has changed. Blocks on disk I/O. Only one thread may call it at a time. */
 void authority_file_look(struct authority_file *file);
 
-/* Note in a node's data @directory where its authority is, if that is elsewhere, so that the
- * command line finds it. A failure is only logged. */
+/* If the authority's @path is not the default, record it in the node's data @directory, so that
+ * the command line tool can find the file. A failure is only logged. */
 void authority_file_note(const char *directory, const char *path);
-/* The path of the authority of the node in @directory, for free(). */
+/* Returns the authority's path for the node with the data @directory. The caller frees it. */
 char *authority_file_locate(const char *directory);
 
-/* Read it once. STATUS_NOT_FOUND: there is none; and as authority_file_open(). */
+/* Read the file once, without tracking changes. Returns STATUS_NOT_FOUND if it does not exist,
+ * and otherwise fails like authority_file_open(). */
 MUST_USE enum status authority_file_read(const char *path, struct authority **authority,
                                          struct error *error);
-/* Can others read the file? Its group may: Kubernetes mounts Secrets for a group. */
+/* True if the file is group-writable, or accessible to other users. Group read access is
+ * allowed, because Kubernetes mounts Secrets that way. */
 bool authority_file_is_exposed(const char *path);
 
-/* Write the file, for its owner's eyes alone; the owner is that of the directory. What was there is
- * replaced as a whole. */
+/* Atomically create or replace the file, with mode 0600. If running as root, the file is given
+ * to the owner of its directory. */
 MUST_USE enum status authority_file_store(const char *path, const struct authority *authority,
                                           struct error *error);
 

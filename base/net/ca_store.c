@@ -11,7 +11,7 @@
 static const char *const paths[] = {
     "/etc/ssl/certs/ca-certificates.crt",                /* Debian, Ubuntu, Arch */
     "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", /* Fedora, RHEL, Amazon Linux */
-    "/etc/pki/tls/certs/ca-bundle.crt",                  /* Their traditional path */
+    "/etc/pki/tls/certs/ca-bundle.crt",                  /* Older Fedora and RHEL */
     "/etc/ssl/ca-bundle.pem",                            /* SUSE */
     "/etc/ssl/cert.pem",
 };

@@ -1,7 +1,7 @@
 /* Finds the file with the CA certificates that this host trusts.
  *
- * OpenSSL and libcurl only know the path of the distribution that compiled them, but the release
- * tarball takes them to other distributions. Any thread may call these functions. */
+ * OpenSSL and libcurl only know the path used by the distribution that built them, but the release
+ * tarball also runs on other distributions. Any thread may call these functions. */
 #ifndef HOLDFAST_BASE_NET_CA_STORE_H
 #define HOLDFAST_BASE_NET_CA_STORE_H
 
@@ -12,11 +12,11 @@
  * elsewhere. */
 const char *ca_store_find(const char *built_in);
 
-/* The same for OpenSSL's default path, which the variable SSL_CERT_FILE overrides. */
+/* Like ca_store_find(), for OpenSSL's default path. SSL_CERT_FILE overrides the result. */
 const char *ca_store_for_openssl(void);
 
 /* If SSL_CERT_FILE is set, append its certificates to @cas, and then those of the file @store,
- * which may be NULL. STATUS_INVALID: the variable's file cannot be used. */
+ * which may be NULL. Returns STATUS_INVALID if SSL_CERT_FILE names an unusable file. */
 MUST_USE enum status ca_store_read_added(const char *store, struct buffer *cas,
                                          struct error *error);
 

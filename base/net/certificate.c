@@ -15,7 +15,7 @@ struct certificate {
     atomic_uint n_holders;
     X509 *leaf;
     EVP_PKEY *key;
-    STACK_OF(X509) * chain; /* Those behind it; may be NULL. */
+    STACK_OF(X509) * chain; /* The certificates after the leaf; may be NULL. */
 };
 
 struct certificate *certificate_of(X509 *certificate, EVP_PKEY *key)
@@ -44,7 +44,7 @@ void certificate_release(struct certificate *certificate)
     }
 }
 
-/* A key file with a password is refused: nobody is there to type it. */
+/* Reject password-protected keys, because a daemon cannot prompt for the password. */
 static int on_password(char *text, int size, int is_written, void *data)
 {
     (void)text;
@@ -60,7 +60,8 @@ static enum status read_key(struct slice text, struct certificate *certificate, 
     BIO *bio;
 
     if (pem_clean(text, &pem, error) != STATUS_OK) {
-        (void)error_prefix(error, "the key file"); /* Gives another status without @error. */
+        /* Ignore error_prefix()'s result, which is STATUS_IO if @error is NULL. */
+        (void)error_prefix(error, "the key file");
         return STATUS_INVALID;
     }
     bio = BIO_new_mem_buf(pem.data, (int)pem.size);
@@ -83,7 +84,8 @@ static enum status read_chain(struct slice text, struct certificate *certificate
         pem_close(&pem);
     }
     if (status != STATUS_OK) {
-        (void)error_prefix(error, "the certificate file"); /* As above. */
+        /* Ignore error_prefix()'s result, which is STATUS_IO if @error is NULL. */
+        (void)error_prefix(error, "the certificate file");
         return status;
     }
     certificate->leaf = sk_X509_shift(certificate->chain);

@@ -1,5 +1,5 @@
-/* A certificate with its private key, and those that it was signed with. Never changed: any thread
- * may use it, and who keeps it holds it. */
+/* A certificate with its private key and its chain of issuers. It is immutable and
+ * reference-counted, and any thread may use it. */
 #ifndef HOLDFAST_BASE_CERTIFICATE_H
 #define HOLDFAST_BASE_CERTIFICATE_H
 
@@ -10,23 +10,23 @@
 
 struct certificate;
 
-/* From what two files hold (PEM): the server's certificate first, then those that it was signed
- * with; and its key without a password. STATUS_INVALID: one of them is not that, or they do not fit
- * together. */
+/* Parse the contents of two PEM files. @chain has the server's certificate followed by its
+ * issuers, and @key the unencrypted private key. Returns STATUS_INVALID if either is malformed, or
+ * if the key does not match the certificate. */
 MUST_USE enum status certificate_parse(struct slice chain, struct slice key,
                                        struct certificate **certificate, struct error *error);
-/* Takes both. */
+/* Takes ownership of @certificate and @key. */
 struct certificate *certificate_of(X509 *certificate, EVP_PKEY *key);
 
 struct certificate *certificate_hold(struct certificate *certificate);
 void certificate_release(struct certificate *certificate); /* Accepts NULL. */
 
-/* Is it for this host name or address? */
+/* True if the certificate covers the host name or IP address @name. */
 bool certificate_is_for(const struct certificate *certificate, const char *name);
-/* When it expires, in seconds since 1970. */
+/* The expiry time, in seconds since 1970. */
 int64_t certificate_end_s(const struct certificate *certificate);
 
-/* Let a connection show it. */
+/* Make the connection @ssl present this certificate. Returns false on failure. */
 bool certificate_use(const struct certificate *certificate, SSL *ssl);
 
 #endif

@@ -1,7 +1,8 @@
-/* The text is INVITATION_PREFIX and, in hexadecimal: u8 1, u64 when it ends, the 8 bytes of the
- * key's name, the secret, the node's name, and the first 4 bytes of the SHA-256 of all that.
+/* An invitation's text is INVITATION_PREFIX followed by these fields in hexadecimal: u8 1, u64
+ * expiry time, 8-byte key id, secret, node name, and the first 4 bytes of their SHA-256.
  *
- * The proof is "END-KEY-HMAC", of the node's name and address by the secret. */
+ * A proof is "EXPIRY-KEY-HMAC". The HMAC covers the node's name and address, keyed with the
+ * secret. */
 #include "base/net/invitation.h"
 
 #include <inttypes.h>
@@ -34,7 +35,7 @@ _Static_assert(sizeof IDENTITY + AUTHORITY_ID_BYTES + 1 + 20 + 1 + LIMIT_NAME_BY
 void invitation_identify(const struct invitation *invitation, char identity[TLS_IDENTITY_BYTES + 1])
 {
     (void)snprintf(identity, TLS_IDENTITY_BYTES + 1, IDENTITY "%s %" PRIu64 " %s", invitation->key,
-                   invitation->ends_s, invitation->name); /* Fits. */
+                   invitation->ends_s, invitation->name); /* Cannot be truncated. */
 }
 
 bool invitation_is_identity(const char *identity)
@@ -42,7 +43,7 @@ bool invitation_is_identity(const char *identity)
     return strncmp(identity, IDENTITY, sizeof IDENTITY - 1) == 0;
 }
 
-/* False: @authority has not the key that it names. */
+/* Derive the invitation's secret. Returns false if @authority lacks the invitation's key. */
 static bool derive(const struct authority *authority, struct invitation *invitation)
 {
     char purpose[TLS_IDENTITY_BYTES + 1];
@@ -61,7 +62,7 @@ void invitation_make(const struct authority *authority, const char *name, uint64
     CHECK(derive(authority, invitation));
 }
 
-/* What is read here is "KEY END NAME", or "END-KEY-..." with the name from elsewhere. */
+/* Parse the key id in a TLS identity ("KEY EXPIRY NAME") or in a proof ("EXPIRY-KEY-HMAC"). */
 static bool take_key(const char *text, size_t size, struct invitation *invitation)
 {
     uint8_t ignored[KEY_BYTES];
@@ -74,7 +75,7 @@ static bool take_key(const char *text, size_t size, struct invitation *invitatio
     return hex_read(invitation->key, ignored, sizeof ignored);
 }
 
-/* The number at *@text, which it leaves behind @end. */
+/* Parse the expiry time at *@text, and advance *@text past the delimiter @end that must follow. */
 static bool take_end(const char **text, char end, struct invitation *invitation)
 {
     const char *at = *text;
@@ -120,13 +121,13 @@ bool invitation_find(const struct authority *authority, const char *identity,
     return true;
 }
 
-/* --- The text --- */
+/* --- Text form --- */
 
 static void sum(struct slice bytes, uint8_t check[CHECK_BYTES])
 {
     uint8_t hash[SHA256_DIGEST_LENGTH];
 
-    (void)SHA256(bytes.data, bytes.size, hash); /* Gives @hash. */
+    (void)SHA256(bytes.data, bytes.size, hash); /* Returns @hash. */
     memcpy(check, hash, CHECK_BYTES);
 }
 
@@ -150,7 +151,7 @@ void invitation_write(const struct invitation *invitation, char text[INVITATION_
     buffer_close(&bytes);
 }
 
-/* As it is pasted, maybe from several lines. False: it is too long. */
+/* Strip white space, because pasted text may span lines. Returns false if @text is too long. */
 static bool copy_without_space(const char *text, char to[INVITATION_TEXT_BYTES])
 {
     size_t size = 0;
@@ -260,7 +261,7 @@ void invitation_prove(const struct invitation *invitation, const char *peer_addr
     seal(invitation, peer_address, hmac);
     hex_text(hmac, sizeof hmac, text);
     (void)snprintf(proof, INVITATION_PROOF_BYTES, "%" PRIu64 "-%s-%s", invitation->ends_s,
-                   invitation->key, text); /* Fits. */
+                   invitation->key, text); /* Cannot be truncated. */
 }
 
 enum status invitation_verify(const struct authority *authority, const char *proof,

@@ -1,9 +1,9 @@
-/* 1. lookup_start() joins the question for the name, or asks one: ask() runs in a thread.
- * 2. ask() has the answer, gives each lookup a copy, and wakes its loop.
- * 3. on_answer() runs on the loop.
+/* 1. lookup_start() joins the pending query (struct question) for the host, or starts a thread.
+ * 2. ask(), on that thread, resolves the host, copies the result to each lookup and wakes its loop.
+ * 3. on_answer() runs the callback on the loop.
  *
- * What can go wrong: the lookup is cancelled before 2. Then the question goes on without it, as a
- * thread that waits for a name server cannot be stopped. */
+ * If a lookup is cancelled before step 2 finishes, the query continues without it, because a thread
+ * that is waiting for a name server cannot be stopped. */
 #include "base/net/lookup.h"
 
 #include <netdb.h>
@@ -17,13 +17,13 @@
 #include "base/os/thread.h"
 
 struct question {
-    struct link link; /* In questions, until it is answered. */
+    struct link link; /* In the global list "questions" until the query completes. */
     char host[ADDRESS_HOST_BYTES + 1];
     struct queue lookups;
 };
 
 struct lookup {
-    struct link link; /* In question->lookups, until it is answered. */
+    struct link link; /* In question->lookups until the query completes. */
     struct question *question;
     uv_async_t async;
     void *data;
@@ -47,7 +47,7 @@ static void unlock(void)
     CHECK(pthread_mutex_unlock(&mutex) == 0);
 }
 
-/* --- The loop's side --- */
+/* --- On the loop's thread --- */
 
 static void on_closed(uv_handle_t *handle)
 {
@@ -58,7 +58,7 @@ static void on_answer(uv_async_t *async)
 {
     struct lookup *lookup = async->data;
 
-    /* It stays in memory until the loop comes round. */
+    /* @lookup stays valid during the callback, because on_closed() only runs afterwards. */
     uv_close((uv_handle_t *)async, on_closed);
     lookup->cb(lookup->data, lookup->sockets, lookup->n, &lookup->error);
 }
@@ -73,7 +73,7 @@ void lookup_cancel(struct lookup *lookup)
     uv_close((uv_handle_t *)&lookup->async, on_closed);
 }
 
-/* --- The name's side --- */
+/* --- Queries and their resolver threads --- */
 
 static void fill_in(struct lookup *lookup, int rv, const struct addrinfo *results)
 {
@@ -86,9 +86,10 @@ static void fill_in(struct lookup *lookup, int rv, const struct addrinfo *result
         }
     }
     if (lookup->n == 0) {
+        /* on_answer() passes the error to the callback. */
         (void)error_set(&lookup->error, STATUS_NOT_FOUND, "could not look up host \"%s\": %s",
                         lookup->question->host,
-                        rv == 0 ? "it has no IP address" : gai_strerror(rv)); /* Told later. */
+                        rv == 0 ? "it has no IP address" : gai_strerror(rv));
     }
 }
 
@@ -110,7 +111,7 @@ static void *ask(void *data)
 
         fill_in(lookup, rv, results);
         lookup->question = NULL;
-        CHECK(uv_async_send(&lookup->async) == 0); /* Not closed: that takes the lock first. */
+        CHECK(uv_async_send(&lookup->async) == 0); /* Still open: lookup_cancel() locks first. */
     }
     unlock();
     if (results != NULL) {
@@ -133,7 +134,7 @@ static struct question *find_question(const char *host)
     return NULL;
 }
 
-/* With the lock held. NULL: there is no thread for it. */
+/* The caller holds the mutex. Returns NULL if the thread cannot be started. */
 static struct question *new_question(const char *host)
 {
     struct question *question = memory_new_zeroed(1, sizeof *question);

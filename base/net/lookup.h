@@ -1,8 +1,8 @@
-/* Looking up the IP addresses of a host name, beside everything else.
+/* Asynchronous resolution of host names to IP addresses.
  *
- * Each name that is being looked up has a thread of its own: a name server that does not answer,
- * which takes half a minute to show, holds up nobody who asks for another name, nor the process
- * when it ends. Who asks for a name that is being looked up waits for the same answer. */
+ * Each name is resolved on its own thread. An unresponsive name server, which takes half a minute
+ * to time out, therefore delays neither lookups of other names nor process exit. Concurrent lookups
+ * of the same name share one query. */
 #ifndef HOLDFAST_BASE_LOOKUP_H
 #define HOLDFAST_BASE_LOOKUP_H
 
@@ -14,16 +14,16 @@
 
 struct lookup;
 
-/* Exactly once, from the loop, unless it is cancelled. The lookup is gone then. @n is 0 if @error
- * says why nothing was found: STATUS_NOT_FOUND. */
+/* Called exactly once from the loop, unless the lookup is cancelled. The lookup is then freed
+ * automatically. If no address was found, @n is 0 and @error has the reason (STATUS_NOT_FOUND). */
 typedef void (*lookup_cb)(void *data, const struct sockaddr_storage *sockets, unsigned n,
                           const struct error *error);
 
-/* Never calls back at once. STATUS_IO: no thread or descriptor can be had. */
+/* Never calls @cb synchronously. Returns STATUS_IO if no thread or file descriptor is available. */
 MUST_USE enum status lookup_start(uv_loop_t *loop, const struct address *address, void *data,
                                   lookup_cb cb, struct lookup **lookup, struct error *error);
 
-/* The callback does not run any more. Not after it ran. */
+/* Release @lookup without calling back. Not allowed once the callback has started. */
 void lookup_cancel(struct lookup *lookup);
 
 #endif

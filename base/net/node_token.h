@@ -1,5 +1,5 @@
-/* What a node shows the API of another one: a token that whoever has the cluster's authority can
- * make, and nobody has to store. Pure. */
+/* The token with which a node authenticates to another node's API. It is derived from the
+ * cluster's authority, so it need not be stored. Pure functions. */
 #ifndef HOLDFAST_BASE_NODE_TOKEN_H
 #define HOLDFAST_BASE_NODE_TOKEN_H
 
@@ -9,7 +9,7 @@
 
 void node_token_make(const struct authority *authority, char token[NODE_TOKEN_BYTES]);
 
-/* Also one that was made with another key of @authority. */
+/* True if @token derives from any key of @authority. */
 bool node_token_is_good(const struct authority *authority, struct slice token);
 
 #endif

@@ -11,14 +11,14 @@
 #define BEGIN       "-----BEGIN "
 #define END         "-----END "
 #define DASHES      "-----"
-#define ENCRYPTED   "Proc-Type:" /* Begins the old form of a key with a password. */
+#define ENCRYPTED   "Proc-Type:" /* Header of a password-protected key in the legacy format. */
 #define LINE_BYTES  64u
 #define LABEL_BYTES 64u
 #define MOST_BYTES  (16u << 20)
 
-/* --- Cleaning --- */
+/* --- Normalizing --- */
 
-/* Take @start off @text, if it begins with it. */
+/* If @text begins with @start, advance past it and return true. */
 static bool take(struct slice *text, struct slice start)
 {
     if (!slice_starts_with(*text, start)) {
@@ -61,7 +61,8 @@ static bool is_base64(uint8_t c)
     return isalnum(c) || c == '+' || c == '/' || c == '=';
 }
 
-/* @text follows a BEGIN. Appends the block and takes it off @text, or returns what is wrong. */
+/* Append the block at @text, which starts just after BEGIN, to @clean and advance past it.
+ * Returns an error message, or NULL on success. */
 static const char *copy_block(struct slice *text, struct buffer *clean)
 {
     struct slice label;
@@ -90,7 +91,7 @@ static const char *copy_block(struct slice *text, struct buffer *clean)
     return NULL;
 }
 
-/* What precedes a BEGIN on its line, after any earlier block. */
+/* Returns the text that precedes a BEGIN on its line, not counting an earlier block. */
 static struct slice find_lead(struct slice before)
 {
     size_t start = before.size;
@@ -100,7 +101,7 @@ static struct slice find_lead(struct slice before)
         start--;
     }
     lead = slice_from(before, start);
-    (void)take_string(&lead, "\xef\xbb\xbf"); /* Of a file that was appended, if it is there. */
+    (void)take_string(&lead, "\xef\xbb\xbf"); /* Concatenated files may each have a BOM. */
     skip_space(&lead);
     return lead;
 }
@@ -123,7 +124,8 @@ enum status pem_clean(struct slice text, struct buffer *clean, struct error *err
     struct slice rest = text;
     const uint8_t *at;
 
-    (void)buffer_reserve(&made, 2 * text.size + 1); /* Growing would leave copies of a key. */
+    /* Reserve once, because reallocating would leave copies of a private key in freed memory. */
+    (void)buffer_reserve(&made, 2 * text.size + 1);
     while (rest.size > 0 && (at = memmem(rest.data, rest.size, BEGIN, strlen(BEGIN))) != NULL) {
         struct slice lead = find_lead(slice_of(rest.data, (size_t)(at - rest.data)));
         size_t size = made.size;
@@ -139,7 +141,8 @@ enum status pem_clean(struct slice text, struct buffer *clean, struct error *err
             return error_set(error, STATUS_INVALID, "the PEM block starting on line %zu %s",
                              line_of(text, at), fault);
         }
-        made.size = fault == NULL ? made.size : size; /* Else a sentence only mentions BEGIN. */
+        /* Discard an invalid block that starts mid-line: it is prose that merely mentions BEGIN. */
+        made.size = fault == NULL ? made.size : size;
     }
     *clean = made;
     return STATUS_OK;
@@ -199,7 +202,7 @@ enum status pem_read_trusted(const char *path, struct buffer *clean, struct erro
     status = pem_clean(buffer_slice(&text), &made, error);
     pem_close(&text);
     if (status != STATUS_OK) {
-        (void)error_prefix(error, "\"%s\"", path); /* Gives another status without @error. */
+        (void)error_prefix(error, "\"%s\"", path); /* Returns STATUS_IO if @error is NULL. */
         return status;
     }
     if (made.size == 0 || memmem(made.data, made.size, end, sizeof end - 1) == NULL) {

@@ -1,4 +1,4 @@
-/* PEM (RFC 7468) as people save it. Pure except for pem_read_trusted(); any thread.
+/* Tolerant parsing of PEM (RFC 7468). Thread-safe; only pem_read_trusted() does I/O.
  *
  * OpenSSL reads a block only if its BEGIN and END each have a line of their own. It skips anything
  * else without an error, so a chain would silently lose certificates. All PEM goes through
@@ -11,20 +11,21 @@
 #include "base/core/buffer.h"
 #include "base/core/error.h"
 
-/* The blocks of @text in the strict form, whatever line ends, indentation, byte-order marks and
- * other text it has. Line feeds may be missing, or written as \n. @clean has memory even if there
- * are no blocks; release it with pem_close(). STATUS_INVALID names the line of a damaged block. */
+/* Copy the PEM blocks of @text to @clean in strict form, dropping indentation, byte-order marks
+ * and other text. Line ends may be of any style, missing, or escaped as \n. @clean is allocated
+ * even without blocks; release it with pem_close(). STATUS_INVALID reports a damaged block and its
+ * line. */
 MUST_USE enum status pem_clean(struct slice text, struct buffer *clean, struct error *error);
-/* Overwrites it, as it may hold a private key. */
+/* Wipe and free @clean, which may hold a private key. */
 void pem_close(struct buffer *clean);
 
-/* All certificates of @clean, in order; may be none. Release them with sk_X509_pop_free().
- * STATUS_INVALID: one is damaged. */
+/* Parse all certificates in @clean, in order; there may be none. Release them with
+ * sk_X509_pop_free(). Returns STATUS_INVALID if one is damaged. */
 MUST_USE enum status pem_certificates(struct slice clean, STACK_OF(X509) * *certificates,
                                       struct error *error);
 
-/* pem_clean() of a file of certificates to trust. STATUS_INVALID: it cannot be read, is damaged,
- * or has none. */
+/* Read a file of trusted certificates and normalize it with pem_clean(). Returns STATUS_INVALID
+ * if the file is unreadable or damaged, or contains no certificate. */
 MUST_USE enum status pem_read_trusted(const char *path, struct buffer *clean, struct error *error);
 
 #endif

@@ -12,28 +12,29 @@
 #include "base/net/certificate.h"
 #include "base/net/pem.h"
 
-#define READ_BYTES (16u << 10) /* The most that one record holds. */
-/* RFC 8446, section 5.5, allows about 390 GB for one key of AES-GCM. */
+#define READ_BYTES (16u << 10) /* Maximum plaintext size of one TLS record. */
+/* Update the traffic key after this much data. RFC 8446, section 5.5, allows about 390 GB per
+ * AES-GCM key. */
 #define KEY_BYTES (UINT64_C(64) << 30)
 
 struct tls {
     SSL *ssl;
     bool is_ready;
-    bool is_broken; /* OpenSSL fails in all calls from then on. */
-    /* During a call: */
+    bool is_broken; /* A fatal error occurred; all further OpenSSL calls would fail. */
+    /* The caller's input and output, valid only during a call. */
     struct slice received;
     struct buffer *wire;
-    /* Of a connection between nodes: */
+    /* Used only for connections between nodes. */
     tls_find_secret_cb find;
     char identity[TLS_IDENTITY_BYTES + 1];
     uint8_t secret[TLS_SECRET_BYTES];
-    uint64_t sealed_bytes; /* With the current key. */
-    /* From a client: */
+    uint64_t sealed_bytes; /* Plaintext encrypted with the current traffic key. */
+    /* Certificate callback for connections from clients. @data is also passed to @find. */
     tls_choose_cb choose;
     void *data;
 };
 
-/* --- Where OpenSSL reads and writes --- */
+/* --- BIO callbacks: OpenSSL reads from and writes to memory --- */
 
 static int on_write(BIO *bio, const char *bytes, size_t size, size_t *written)
 {
@@ -73,7 +74,7 @@ static int on_create(BIO *bio)
     return 1;
 }
 
-/* --- Nodes --- */
+/* --- Pre-shared keys for connections between nodes --- */
 
 static SSL_SESSION *session_of(SSL *ssl, const uint8_t secret[TLS_SECRET_BYTES])
 {
@@ -92,7 +93,7 @@ static int on_use_secret(SSL *ssl, const EVP_MD *hash, const unsigned char **ide
 {
     const struct tls *tls = SSL_get_app_data(ssl);
 
-    (void)hash; /* There is one suite. */
+    (void)hash; /* Only one cipher suite is enabled. */
     *identity = (const unsigned char *)tls->identity;
     *size = strlen(tls->identity);
     *session = session_of(ssl, tls->secret);
@@ -114,7 +115,7 @@ static int on_find_secret(SSL *ssl, const unsigned char *identity, size_t size,
     return 1;
 }
 
-/* --- Clients --- */
+/* --- Connections from clients --- */
 
 static int on_choose(SSL *ssl, void *data)
 {
@@ -128,7 +129,7 @@ static int on_choose(SSL *ssl, void *data)
     return is_used ? 1 : 0;
 }
 
-/* Those who would rather speak HTTP/2 hear that we do not. */
+/* ALPN callback: select HTTP/1.1, even if the client prefers HTTP/2. */
 static int on_protocols(SSL *ssl, const unsigned char **chosen, unsigned char *chosen_size,
                         const unsigned char *offered, unsigned offered_size, void *data)
 {
@@ -145,7 +146,7 @@ static int on_protocols(SSL *ssl, const unsigned char **chosen, unsigned char *c
     return SSL_TLSEXT_ERR_OK;
 }
 
-/* --- What connections share --- */
+/* --- Contexts shared by all connections --- */
 
 static BIO_METHOD *method;
 static SSL_CTX *connecting;
@@ -159,19 +160,20 @@ static SSL_CTX *new_context(const SSL_METHOD *of, int version)
     CHECK(context != NULL);
     CHECK(SSL_CTX_set_min_proto_version(context, version) == 1);
     CHECK(SSL_CTX_set_num_tickets(context, 0) == 1);
-    (void)SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF); /* Gives the old one. */
-    (void)SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);         /* Gives all, ... */
+    (void)SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF); /* Returns the old mode. */
+    (void)SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);         /* Returns the new mode. */
     (void)SSL_CTX_set_options(context, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION |
-                                           SSL_OP_NO_COMPRESSION); /* ... and so does this. */
+                                           SSL_OP_NO_COMPRESSION); /* Returns the new options. */
     return context;
 }
 
-/* OpenSSL passes over a secret in silence if the suite has another hash. */
+/* Enable one cipher suite only: OpenSSL silently ignores a pre-shared key if the suite's hash
+ * differs. */
 static SSL_CTX *new_node_context(const SSL_METHOD *of)
 {
     SSL_CTX *context = new_context(of, TLS1_3_VERSION);
 
-    (void)SSL_CTX_clear_mode(context, SSL_MODE_RELEASE_BUFFERS); /* There are few nodes. */
+    (void)SSL_CTX_clear_mode(context, SSL_MODE_RELEASE_BUFFERS); /* Few peers: keep the buffers. */
     CHECK(SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256") == 1);
     return context;
 }
@@ -186,7 +188,7 @@ static void prepare(void)
     CHECK(BIO_meth_set_create(method, on_create) == 1);
     connecting = new_node_context(TLS_client_method());
     SSL_CTX_set_psk_use_session_callback(connecting, on_use_secret);
-    /* No certificate is good: only who has the secret is. */
+    /* Verify against an empty trust store, so only the pre-shared key can authenticate a peer. */
     SSL_CTX_set_verify(connecting, SSL_VERIFY_PEER, NULL);
     accepting = new_node_context(TLS_server_method());
     SSL_CTX_set_psk_find_session_callback(accepting, on_find_secret);
@@ -242,7 +244,7 @@ struct tls *tls_accept_client(tls_choose_cb choose, void *data)
     return tls;
 }
 
-/* --- To servers --- */
+/* --- Outgoing connections verified by certificate --- */
 
 struct tls_trust {
     SSL_CTX *context;
@@ -260,7 +262,7 @@ static enum status trust_file(SSL_CTX *context, const char *path, struct error *
     status = pem_certificates(buffer_slice(&pem), &certificates, error);
     pem_close(&pem);
     if (status != STATUS_OK) {
-        (void)error_prefix(error, "\"%s\"", path); /* Gives another status without @error. */
+        (void)error_prefix(error, "\"%s\"", path); /* Returns STATUS_IO if @error is NULL. */
         return status;
     }
     for (int i = 0; i < sk_X509_num(certificates); i++) {
@@ -279,8 +281,9 @@ enum status tls_trust_open(const char *ca_file, struct tls_trust **trust, struct
     if (ca_file != NULL) {
         status = trust_file(context, ca_file, error);
     } else {
-        CHECK(SSL_CTX_set_default_verify_dir(context) == 1); /* Fails only without memory. */
-        /* A host may have only the directory. With neither, each handshake reports the cause. */
+        CHECK(SSL_CTX_set_default_verify_dir(context) == 1); /* Fails only if out of memory. */
+        /* Ignore a missing CA file: the host may have only the directory. If it has neither,
+         * each handshake reports the cause. */
         (void)SSL_CTX_load_verify_file(context, ca_store_for_openssl());
     }
     ERR_clear_error();
@@ -307,7 +310,7 @@ struct tls *tls_connect_server(struct tls_trust *trust, const char *name)
     struct tls *tls = open_with(&trust->context);
 
     if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(tls->ssl), name) != 1) {
-        ERR_clear_error(); /* It is no address. */
+        ERR_clear_error(); /* @name is a host name, not an IP address. */
         CHECK(X509_VERIFY_PARAM_set1_host(SSL_get0_param(tls->ssl), name, 0) == 1);
         CHECK(SSL_set_tlsext_host_name(tls->ssl, name) == 1);
     }
@@ -318,13 +321,13 @@ struct tls *tls_connect_server(struct tls_trust *trust, const char *name)
 void tls_close(struct tls *tls)
 {
     if (tls != NULL) {
-        SSL_free(tls->ssl); /* And the BIO. */
+        SSL_free(tls->ssl); /* Also frees the BIO. */
         OPENSSL_cleanse(tls->secret, sizeof tls->secret);
         free(tls);
     }
 }
 
-/* --- Talking --- */
+/* --- Sending and receiving --- */
 
 const char *tls_identity(const struct tls *tls)
 {
@@ -336,7 +339,8 @@ bool tls_is_ready(const struct tls *tls)
     return tls->is_ready;
 }
 
-/* Another connection's errors would be taken for this one's. Looking is cheaper than clearing. */
+/* Clear the thread's OpenSSL error queue, or another connection's errors would be attributed to
+ * this one. Peeking first is cheaper than always clearing. */
 static void forget_errors(void)
 {
     if (ERR_peek_error() != 0) {
@@ -351,7 +355,7 @@ static const char *last_reason(void)
     return reason == NULL ? "unknown error" : reason;
 }
 
-/* Why a call gave @result; STATUS_OK: it needs more from the other side. */
+/* Convert an OpenSSL call's failure @result to a status; STATUS_OK if it only needs more input. */
 static enum status explain(struct tls *tls, int result, struct error *error)
 {
     int why = SSL_get_error(tls->ssl, result);
@@ -382,14 +386,14 @@ static enum status take_received(struct tls *tls, struct buffer *plain, struct e
         }
         tls->is_ready = true;
     }
-    while (tls->received.size > 0) { /* OpenSSL keeps no more than the start of a record. */
+    while (tls->received.size > 0) { /* OpenSSL buffers at most one incomplete record. */
         size_t got;
 
         result = SSL_read_ex(tls->ssl, buffer_reserve(plain, READ_BYTES), READ_BYTES, &got);
         if (result != 1) {
             return explain(tls, result, error);
         }
-        (void)buffer_extend(plain, got); /* The bytes are there already. */
+        (void)buffer_extend(plain, got); /* SSL_read_ex() has filled these bytes. */
     }
     return STATUS_OK;
 }
@@ -403,12 +407,12 @@ enum status tls_take(struct tls *tls, struct slice received, struct buffer *plai
     tls->received = received;
     tls->wire = wire;
     status = take_received(tls, plain, error);
-    tls->received = slice_of(NULL, 0); /* It was borrowed, and OpenSSL may read while it writes. */
+    /* @received is only borrowed, and a later SSL_write_ex() might try to read from it. */
+    tls->received = slice_of(NULL, 0);
     return status;
 }
 
-/* A connection between nodes can last for years, so each side updates the key with which it sends.
- */
+/* A connection between nodes can last for years, so each side updates its sending key regularly. */
 static bool write_plain(struct tls *tls, struct slice plain)
 {
     size_t written = 0;
@@ -435,7 +439,8 @@ enum status tls_seal(struct tls *tls, struct slice plain, struct buffer *wire, s
         return STATUS_OK;
     }
     tls->is_broken = true;
-    /* OpenSSL writes nothing while it has a part of a handshake message, such as a KeyUpdate. */
+    /* OpenSSL refuses to write while a received handshake message (a KeyUpdate, say) is
+     * incomplete. */
     return error_set(error, STATUS_CORRUPT, "could not write to the TLS connection (%s)",
                      SSL_want_read(tls->ssl) ? "the remote side sent an incomplete TLS message"
                                              : last_reason());
@@ -446,6 +451,6 @@ void tls_finish(struct tls *tls, struct buffer *wire)
     forget_errors();
     tls->wire = wire;
     if (tls->is_ready && !tls->is_broken) {
-        (void)SSL_shutdown(tls->ssl); /* The other side need not answer. */
+        (void)SSL_shutdown(tls->ssl); /* No need to wait for the peer's close_notify. */
     }
 }
