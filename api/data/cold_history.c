@@ -1,9 +1,8 @@
-/* 1. cold_reads_add() submits a job for each page, unless the same page was read recently.
- * 2. touch() reads the session and its events on a thread of the warmer, and discards them.
- * 3. After the last job, on_warm() starts the ordinary read on the api thread.
+/* 1. cold_reads_add() submits a prefetch job for each page, unless that page was read recently.
+ * 2. touch() reads the session and its events on a warmer thread, and discards them.
+ * 3. After the last job, on_warm() starts the real read on the api thread.
  *
- * If the warmer is full, the ordinary read does not wait for that page, and may wait for the disk.
- */
+ * If the warmer is full, the page is not prefetched, and the real read may block on disk. */
 #include "api/data/cold_history.h"
 
 #include <stdlib.h>
@@ -18,14 +17,14 @@
 struct cold_reads {
     struct request *request;
     reads_serve_cb serve;
-    unsigned n_pending; /* Jobs, and one more until cold_reads_finish(). */
+    unsigned n_pending; /* Unfinished jobs, plus one until the caller calls cold_reads_finish(). */
 };
 
 struct history_job {
     struct warmer_job base;
     struct message message;
     struct api_thread *thread;
-    struct cold_reads *reads; /* Only the api thread uses it. */
+    struct cold_reads *reads; /* Only the api thread uses this field. */
 
     struct buffer ns;
     struct buffer session_id;
@@ -45,7 +44,7 @@ static void free_job(struct history_job *job)
     free(job);
 }
 
-/* Like a page, this ends at the first row that does not fit. */
+/* Stop where the real page would: at the first row beyond the row limit or the size limit. */
 static bool on_event(void *data, const struct event_row *row)
 {
     struct history_job *job = data;
@@ -62,7 +61,7 @@ static void touch(struct warmer_job *base, struct view *view)
 
     if (view_namespace(view, buffer_slice(&job->ns), &ns) == STATUS_OK &&
         view_session(view, ns.id, buffer_slice(&job->session_id), &session) == STATUS_OK) {
-        /* The ordinary read meets the same error, and reports it. */
+        /* Errors are ignored here: the real read hits the same error, and reports it. */
         (void)!view_events(view, &session, job->after_seq, job->before_seq, job->order,
                            &job->position, on_event, job);
     }
@@ -84,7 +83,8 @@ static void on_warm(struct message *message)
     free_job(job);
 }
 
-/* The bounds are rounded to pages, so a client that polls for new events keeps its hash. */
+/* Identify a page for the "recently read" check. The sequence bounds are divided by the page
+ * size, so that a client that polls for new events usually gets the same hash. */
 static uint64_t hash_page(const struct request *request, const struct history_range *range,
                           const struct page_query *query)
 {

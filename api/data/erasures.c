@@ -1,4 +1,4 @@
-/* Erasing users, and how far that is. */
+/* Handlers that erase a user's data, and report the progress of erasures. */
 #include "api/data/handlers.h"
 #include "api/dispatch/write.h"
 #include "api/input/consistency.h"
@@ -70,7 +70,7 @@ void erasure_get(struct request *request)
     }
 }
 
-/* --- The list --- */
+/* --- Listing erasures --- */
 
 static bool add_row(void *data, const struct erasure_row *row)
 {

@@ -1,9 +1,9 @@
 /* The handlers of items, sessions, events, namespaces and transactions.
  *
- * A handler answers exactly once, at once or later from the same thread (api/http/request.h).
- * The functions that end in _operation are an operation_from_input (api/dispatch/write.h).
- * Those that end in _from are reads, which are called twice: when the request arrives, with @view
- * NULL, and when it may look at the state. With a view they answer at once. */
+ * A handler responds exactly once, immediately or later, on the same thread (api/http/request.h).
+ * Functions named *_operation are operation_from_input callbacks (api/dispatch/write.h). Functions
+ * named *_from are reads, and are called twice: with @view NULL when the request arrives, and with
+ * a view once the state may be read. The second call responds immediately. */
 #ifndef HOLDFAST_API_DATA_HANDLERS_H
 #define HOLDFAST_API_DATA_HANDLERS_H
 

@@ -1,4 +1,4 @@
-/* POST items: many items by their keys, in one answer and of one moment. */
+/* POST items: reads many items by key, from one consistent view, into one response. */
 #include <stdio.h>
 
 #include "api/access/scope.h"
@@ -10,11 +10,11 @@
 #include "base/text/grammar.h"
 #include "storage/json/document.h"
 
-/* What is put together. */
+/* The response under construction. */
 struct answer {
     struct view *view;
     uint64_t namespace_id;
-    struct response response; /* With the items that are there. */
+    struct response response; /* Its body holds the items found so far. */
     struct buffer missing;
     struct buffer remaining;
 };
@@ -71,7 +71,8 @@ static void append_key(struct buffer *keys, struct slice key)
     document_write_string(key, keys);
 }
 
-/* Add the item, or its key to those that are missing, or to the rest if there is no more room. */
+/* Add the item @key to the response. Its key goes into "missing" if the item does not exist, or
+ * into "remaining" once the response is full. */
 static enum status add(struct answer *answer, struct slice key)
 {
     struct buffer *items = &answer->response.body;
@@ -131,7 +132,7 @@ static void answer_keys(struct request *request, struct view *view, const json_t
     buffer_close(&answer.remaining);
 }
 
-/* Twice for a request: when it comes, with @view NULL, and when it may look. */
+/* Called twice: with @view NULL when the request arrives, and with a view once it may be read. */
 static void run(struct request *request, struct view *view)
 {
     const json_t *keys;

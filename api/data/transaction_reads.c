@@ -6,30 +6,30 @@
 #include "api/render/render.h"
 #include "base/core/limits.h"
 
-/* The answer of one read, on its way into that of the transaction. */
+/* The respond callback of one read: stores its response for inclusion in the transaction's. */
 static void capture(struct request *request, struct response *response)
 {
-    *(struct response *)request->owner = *response; /* Takes its buffers. */
+    *(struct response *)request->owner = *response; /* Takes ownership of the buffers. */
 }
 
-/* The revision in the header ETag; 0: there is none. */
+/* Return the revision in the response's ETag header, or 0 if there is none. */
 static uint64_t etag_of(struct response *response)
 {
     static const char name[] = "ETag: \"";
     const char *line;
 
-    buffer_append_byte(&response->headers, 0); /* It is text from here on. */
+    buffer_append_byte(&response->headers, 0); /* NUL-terminate for strstr(). */
     line = strstr((const char *)response->headers.data, name);
     return line == NULL ? 0 : strtoull(line + strlen(name), NULL, 10);
 }
 
-/* Is it wrong to ask for this, or impossible? What is missing is an answer like others. */
+/* True if this read fails the whole transaction. 404 and 410 are ordinary results. */
 static bool is_refusal(const struct response *response)
 {
     return response->status != 200 && response->status != 404 && response->status != 410;
 }
 
-/* The problem of one read is the answer, and says whose it is. */
+/* Respond with the problem document of the failed read, adding its @index as the member "op". */
 static void refuse(struct request *request, struct response *problem, uint32_t index)
 {
     struct buffer *text = &problem->body;

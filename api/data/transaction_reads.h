@@ -1,17 +1,16 @@
-/* A transaction that only reads: nothing goes through the log, and all answers are of one moment.
- */
+/* Read-only transactions. They bypass the Raft log, and all their reads use the same view. */
 #ifndef HOLDFAST_API_TRANSACTION_READS_H
 #define HOLDFAST_API_TRANSACTION_READS_H
 
 #include "api/thread/reads.h"
 
-/* One GET: its request was resolved, and is never answered by itself. */
+/* One GET in a transaction. Its request is already routed, and gets no HTTP response of its own. */
 struct transaction_read {
     struct request *request;
     reads_serve_cb serve;
 };
 
-/* Answer @request with what its @n reads give. */
+/* Run the @n @reads on @view, and respond to @request with their combined results. */
 void transaction_reads_answer(struct request *request, struct view *view,
                               const struct transaction_read *reads, uint32_t n);
 
