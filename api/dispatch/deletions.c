@@ -6,7 +6,7 @@
 #include "storage/schema/result.h"
 #include "storage/schema/rows.h"
 
-/* NULL: it is not audited. */
+/* Return the audit log's action name for @operation, or NULL if it is not audited. */
 static const char *action_of(const struct operation *operation)
 {
     switch (operation->kind) {
@@ -62,7 +62,7 @@ static void note(struct request *request, const struct operation *operation,
                              operation->trim.is_rewind ? "after_seq" : "before_seq",
                              operation->trim.seq);
     } else if (operation->kind == OPERATION_ITEM_DELETE_PREFIX && !is_of_user) {
-        target = operation->item.key; /* A user's prefix contains the user's id. */
+        target = operation->item.key; /* Omitted for end users: their prefix contains their id. */
     } else if (operation->kind == OPERATION_IMPORT_BEGIN) {
         target = operation->import_begin.name;
     } else if (result->row_kind == ROW_ERASURE &&
@@ -84,9 +84,10 @@ void deletions_note(struct request *request, struct slice command, struct slice 
     if (result.size > 0 && (result_decode(result, &executed) != STATUS_OK || executed.replayed)) {
         return;
     }
-    CHECK(command_decode(command, &decoded, NULL) == STATUS_OK); /* It was decoded before. */
+    /* Cannot fail: this command has already been decoded once. */
+    CHECK(command_decode(command, &decoded, NULL) == STATUS_OK);
     for (uint32_t i = 0; i < decoded.n_operations; i++) {
-        /* The result of a refused command has only the refusal. */
+        /* The result of a rejected command contains only the failed operation. */
         if (result.size > 0 && !result_next(&executed.operations, &outcome)) {
             break;
         }

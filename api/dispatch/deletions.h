@@ -1,6 +1,5 @@
-/* The operations of a write that are audited: those that delete a session, events, the items below
- * a prefix, all data of a user, or a namespace that an import replaces. The thread of the request.
- */
+/* Collects a write's audited operations: those that delete a session, events, the items under a
+ * prefix, all of a user's data, or a namespace that an import replaces. Request's thread only. */
 #ifndef HOLDFAST_API_DELETIONS_H
 #define HOLDFAST_API_DELETIONS_H
 
@@ -8,23 +7,23 @@
 #include "base/core/wire.h"
 #include "storage/schema/command.h"
 
-/* No part of it is the id of an end user. */
+/* One audited deletion. No field contains an end user's id. */
 struct deletion {
-    struct slice action; /* "delete-session", ... */
-    struct slice target; /* May be empty, as the detail. */
+    struct slice action; /* For example "delete-session". */
+    struct slice target; /* The target and the detail may be empty. */
     struct slice detail;
 };
 
 bool deletions_are_in(const struct command *command);
 
-/* If @command deletes a session, name the request's token in it, for the session's 410. */
+/* If @command deletes a session, record the caller's token name, which later 410 responses show. */
 void deletions_sign(const struct request *request, struct command *command);
 
-/* Append to request->deletions those of the encoded @command that were executed, by its encoded
- * @result. If that is empty, the outcome is unknown, and all are appended. */
+/* Append to request->deletions the deletions in the encoded @command that succeeded according to
+ * its encoded @result. An empty @result means that the outcome is unknown: all are appended. */
 void deletions_note(struct request *request, struct slice command, struct slice result);
 
-/* The next one; false after the last. @walk starts as request->deletions. */
+/* Decode the next deletion; returns false at the end. Initialize @walk to request->deletions. */
 static inline bool deletions_next(struct slice *walk, struct deletion *deletion)
 {
     struct wire_reader reader = wire_reader_of(*walk);

@@ -6,7 +6,7 @@
 #include "base/core/shortage.h"
 #include "storage/state/event_frames.h"
 
-/* With 2 KB of English, level 3 takes a third more time and saves less than 1 % more. */
+/* On 2 KB of English text, level 3 takes a third longer and saves less than 1 % more space. */
 #define COMPRESSION_LEVEL 1
 
 static void append_frame(struct event_compressor *compressor, struct slice plain,
@@ -19,7 +19,7 @@ static void append_frame(struct event_compressor *compressor, struct slice plain
     if (ZSTD_isError(size)) { /* With room for the worst case, only an allocation can fail. */
         shortage_exit("could not allocate memory to compress an event");
     }
-    (void)buffer_extend(frames, size); /* The bytes are there already. */
+    (void)buffer_extend(frames, size); /* zstd has already written the bytes. */
 }
 
 static void make_frames(struct event_compressor *compressor, struct slice data,
@@ -81,6 +81,6 @@ bool event_compressor_run(struct event_compressor *compressor, struct command *c
 
 void event_compressor_close(struct event_compressor *compressor)
 {
-    (void)ZSTD_freeCCtx(compressor->zstd); /* Always 0. */
+    (void)ZSTD_freeCCtx(compressor->zstd); /* Always returns 0. */
     compressor->zstd = NULL;
 }

@@ -8,22 +8,21 @@
 #include "api/http/arena.h"
 #include "storage/schema/command.h"
 
-/* Data of up to this size stays plain. So does data that shrinks by less than an eighth. */
+/* Data up to this size is not compressed, nor is data that would shrink by less than an eighth. */
 #define EVENT_COMPRESSOR_PLAIN_BYTES 512u
 
-/* A zeroed struct is ready; it allocates when it is first used. */
+/* A zeroed struct is ready for use. The zstd context is allocated on first use. */
 struct event_compressor {
     /* Private. */
     struct ZSTD_CCtx_s *zstd;
 };
 
-/* Replace the data of the events in @command by frames, which are allocated in @arena. True if any
- * was replaced: the command then needs FEATURE_LEVEL_COMPRESSED_EVENTS, and its encoding is
- * shorter. */
+/* Replace the event data in @command with zstd frames, allocated in @arena. Returns true if any
+ * was replaced: the command then needs FEATURE_LEVEL_COMPRESSED_EVENTS, and encodes shorter. */
 bool event_compressor_run(struct event_compressor *compressor, struct command *command,
                           struct arena *arena);
 
-/* The same for one event. False: it stays as it is. */
+/* Like event_compressor_run(), for one event. Returns false if the event is left unchanged. */
 bool event_compressor_run_one(struct event_compressor *compressor, struct new_event *event,
                               struct arena *arena);
 
