@@ -7,13 +7,13 @@
 
 enum match { MATCH_NONE, MATCH_ANY, MATCH_MAIN_TYPE, MATCH_EXACT };
 
-/* The most specific range that matches a type. */
+/* The most specific media range in Accept that matches a media type. */
 struct rank {
     enum match match;
-    unsigned quality; /* In thousandths. */
+    unsigned quality; /* The "q" parameter, in thousandths. */
 };
 
-/* "1", "0.8", or ".2" as Java sends it. What is not a number counts as 1. */
+/* Parse a "q" value such as "1", "0.8", or Java's ".2". An invalid value counts as 1. */
 static unsigned parse_quality(struct slice text)
 {
     struct slice fraction;

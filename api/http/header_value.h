@@ -1,4 +1,4 @@
-/* Taking the value of a header apart. */
+/* Helpers for parsing HTTP header values. */
 #ifndef HOLDFAST_API_HEADER_VALUE_H
 #define HOLDFAST_API_HEADER_VALUE_H
 
@@ -12,7 +12,7 @@ static inline bool equals_ignoring_case(struct slice text, const char *lower)
            (text.size == 0 || strncasecmp((const char *)text.data, lower, text.size) == 0);
 }
 
-/* The part before @mark, trimmed; @rest is what comes after it. */
+/* Split @text at the first @mark: return the trimmed part before it, and set @rest to the rest. */
 static inline struct slice cut(struct slice text, char mark, struct slice *rest)
 {
     const uint8_t *at = text.size == 0 ? NULL : memchr(text.data, mark, text.size);
