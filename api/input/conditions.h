@@ -1,19 +1,20 @@
-/* No condition of a write is ignored: a header that its operation does not check is refused. */
+/* Rejects precondition headers that a write would not check, so none is silently ignored. */
 #ifndef HOLDFAST_API_CONDITIONS_H
 #define HOLDFAST_API_CONDITIONS_H
 
 #include "api/input/input.h"
 #include "storage/schema/operation.h"
 
-/* After a handler has made @operation from @input: add Task-Epoch, which any write may have, and
- * refuse the other conditions that the handler has not read. */
+/* Call after a handler has built @operation from @input. Adds the Task-Epoch precondition, which
+ * any write may have, and rejects precondition headers that the handler has not read. */
 MUST_USE enum status conditions_finish(struct input *input, struct operation *operation);
 
-/* For a request that is no single operation: refuse If-Match, If-None-Match, Session-Epoch and
- * Task-Epoch. @advice ends the message. */
+/* Reject If-Match, If-None-Match, Session-Epoch and Task-Epoch, for a request that is not a
+ * single operation. @advice is appended to the error message. */
 MUST_USE enum status conditions_refuse_all(struct input *input, const char *advice);
 
-/* The same for a handler without an input. False: the request was answered. */
+/* Like conditions_refuse_all(), for a handler without a struct input. Returns false if the
+ * request was rejected; the response has then been sent. */
 bool conditions_are_absent(struct request *request);
 
 #endif

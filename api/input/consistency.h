@@ -1,11 +1,11 @@
-/* Starts a read in the way that its parameters ask for. Any api thread. */
+/* Starts a linearizable or stale read, as the request's parameters specify. Any api thread. */
 #ifndef HOLDFAST_API_CONSISTENCY_H
 #define HOLDFAST_API_CONSISTENCY_H
 
 #include "api/thread/reads.h"
 
-/* Wait as the request's consistency and min_revision demand, then call @serve, once; or answer 503.
- * A bad value of those parameters answers 400. @serve may run before this returns. */
+/* Wait as the parameters consistency and min_revision require, then call @serve once, possibly
+ * before returning. Responds 400 instead if a parameter is invalid, or 503 if the wait fails. */
 void consistency_read(struct request *request, reads_serve_cb serve);
 
 #endif

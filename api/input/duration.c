@@ -3,7 +3,7 @@
 #include "storage/json/jsontext.h"
 #include "storage/json/outline.h"
 
-/* A double holds every whole number of the ranges exactly. */
+/* Round @value and check it against @range. A double represents every integer in range exactly. */
 static bool round_into(double value, struct duration_range range, uint64_t *ms)
 {
     double half_more;
@@ -34,7 +34,7 @@ bool duration_of_text(struct slice text, struct duration_range range, uint64_t *
     json_t *value;
     bool is_good;
 
-    if (jsontext_integer(text, &whole)) { /* Needs no memory. */
+    if (jsontext_integer(text, &whole)) { /* Fast path without allocation. */
         return round_into((double)whole, range, ms);
     }
     if (outline_parse(text, NULL, &value, &error) != STATUS_OK) {

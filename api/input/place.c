@@ -24,7 +24,8 @@ enum status place_refuse(const struct place *place, const char *name, const char
 {
     char pointer[MAX_PLACE];
 
-    (void)snprintf(pointer, sizeof pointer, "%s/%s", place->pointer, name); /* Ours are short. */
+    /* Cannot be truncated: the pointer and the field name are ours, and short. */
+    (void)snprintf(pointer, sizeof pointer, "%s/%s", place->pointer, name);
     return input_refuse_body(place->input, PROBLEM_INVALID_FIELD, pointer, "%s", detail);
 }
 

@@ -1,7 +1,7 @@
-/* Fields of one object in a body, by their kinds. What is wrong is refused with the field's place.
+/* Typed field readers for JSON request bodies. Errors carry the field's JSON pointer.
  *
- * A field that is absent or null leaves what it is read into untouched. Texts are borrowed from the
- * request. */
+ * If a field is absent or null, the output argument is left unchanged. Returned strings are
+ * borrowed from the request. */
 #ifndef HOLDFAST_API_PLACE_H
 #define HOLDFAST_API_PLACE_H
 
@@ -12,17 +12,17 @@
 struct place {
     struct input *input;
     const json_t *object;
-    const char *pointer; /* JSON pointer; "" is the body itself. */
+    const char *pointer; /* JSON pointer to the object; "" for the top level of the body. */
 };
 
 struct slice place_string(const json_t *string);
 
-/* NULL: absent or null. */
+/* Return the field @name, or NULL if it is absent or null. */
 const json_t *place_get(const struct place *place, const char *name);
 
 MUST_USE enum status place_refuse(const struct place *place, const char *name, const char *detail);
 
-/* From @least to @most. */
+/* Read an integer from @least to @most, inclusive. */
 MUST_USE enum status place_number(const struct place *place, const char *name, uint64_t least,
                                   uint64_t most, uint64_t *number);
 MUST_USE enum status place_duration(const struct place *place, const char *name,
@@ -30,9 +30,9 @@ MUST_USE enum status place_duration(const struct place *place, const char *name,
 MUST_USE enum status place_bool(const struct place *place, const char *name, bool *value);
 MUST_USE enum status place_id(const struct place *place, const char *name, struct slice *id);
 MUST_USE enum status place_label(const struct place *place, const char *name, struct slice *label);
-/* Null is an object without members. */
+/* Read the field "metadata". Unlike in other fields, null is read as an empty object. */
 MUST_USE enum status place_metadata(const struct place *place, struct slice *metadata);
-/* JSON that the outline left as text, of at most @most bytes. */
+/* Read a field that the outline parser kept as JSON text. Rejects more than @most bytes. */
 MUST_USE enum status place_json(const struct place *place, const char *name, size_t most,
                                 struct slice *text);
 

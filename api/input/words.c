@@ -7,7 +7,7 @@ static enum status refuse_list(const struct place *place, const struct words_rul
     char detail[128];
 
     (void)snprintf(detail, sizeof detail, "%s must be a list of strings, like %s", rule->name,
-                   rule->example); /* Fits. */
+                   rule->example); /* Cannot be truncated. */
     return place_refuse(place, rule->name, detail);
 }
 
@@ -22,7 +22,7 @@ static enum status take_word(const struct place *place, const struct words_rule 
         rule->append(place_string(element), words, &error) == STATUS_OK) {
         return STATUS_OK;
     }
-    (void)snprintf(name, sizeof name, "%s/%zu", rule->name, index); /* Fits. */
+    (void)snprintf(name, sizeof name, "%s/%zu", rule->name, index); /* Cannot be truncated. */
     return place_refuse(place, name, error.text);
 }
 
@@ -42,7 +42,7 @@ enum status words_take(const struct place *place, const struct words_rule *rule,
     }
     if (status == STATUS_OK && text.size > rule->most_bytes) {
         (void)snprintf(detail, sizeof detail, "%s must be at most %zu bytes in total", rule->name,
-                       rule->most_bytes); /* Fits. */
+                       rule->most_bytes); /* Cannot be truncated. */
         status = place_refuse(place, rule->name, detail);
     }
     *words = (struct text_field){FIELD_SET, arena_copy(&place->input->arena, buffer_slice(&text))};
