@@ -1,6 +1,6 @@
-/* Only a thread itself can walk its stack, so it does that in a signal handler. The compiler's
- * unwinder is called directly: the C library's backtrace() would load it with dlopen(), and
- * packages and images would not know that they need it. */
+/* A thread can only walk its own stack, so the target thread does that in a signal handler. The
+ * compiler's unwinder is called directly: the C library's backtrace() would load it with dlopen(),
+ * which would hide the dependency from packages and container images. */
 #include "base/os/backtrace.h"
 
 #include <dlfcn.h>
@@ -22,7 +22,7 @@
 
 enum stage { IDLE, ASKED, WALKING, DONE };
 
-/* Who moves the stage to ASKED or DONE has written the other fields before. */
+/* The other fields must be written before @stage is set to ASKED or DONE. */
 static struct {
     atomic_int stage;
     pthread_t thread;
@@ -44,12 +44,12 @@ static _Unwind_Reason_Code on_frame(struct _Unwind_Context *context, void *data)
 
     if (was_interrupted && !walk->is_past_handler) {
         walk->is_past_handler = true;
-        stack->n_frames = 0; /* Those were the frames of the signal handler. */
+        stack->n_frames = 0; /* Discard the frames of the signal handler itself. */
     }
     if (address == 0 || stack->n_frames == BACKTRACE_MOST_FRAMES) {
         return _URC_END_OF_STACK;
     }
-    /* A return address is after its call, perhaps in the next line or function. */
+    /* Subtract 1 from a return address, which may belong to the next line or function. */
     stack->frames[stack->n_frames++] = was_interrupted ? address : address - 1;
     return _URC_NO_REASON;
 }
@@ -59,7 +59,7 @@ void backtrace_walk(struct backtrace *stack)
     struct walk walk = {.stack = stack};
 
     stack->n_frames = 0;
-    (void)_Unwind_Backtrace(on_frame, &walk); /* The frames before an error are good. */
+    (void)_Unwind_Backtrace(on_frame, &walk); /* Frames found before an error are valid. */
 }
 
 static void on_signal(int number)
@@ -71,7 +71,7 @@ static void on_signal(int number)
     (void)number;
     if (atomic_load(&trace.stage) != ASKED || !pthread_equal(trace.thread, pthread_self()) ||
         !atomic_compare_exchange_strong(&trace.stage, &asked, WALKING)) {
-        return; /* It is late, or from another process. */
+        return; /* The request has timed out, or another process sent the signal. */
     }
     then = trace.then;
     backtrace_walk(&trace.stack);
@@ -86,29 +86,29 @@ void backtrace_prepare(void)
 {
     const struct sigaction action = {.sa_handler = on_signal, .sa_flags = SA_RESTART};
 
-    backtrace_walk(&trace.stack); /* The first use, which must not be in a handler. */
+    backtrace_walk(&trace.stack); /* Initialize the unwinder outside of a signal handler. */
     CHECK(sigaction(SIGRTMIN, &action, NULL) == 0);
 }
 
-/* False if the thread has not walked its stack in time. */
+/* Signal @thread to walk its stack. Returns false if it does not finish within WAIT_MS. */
 static bool ask(pthread_t thread, void (*then)(void))
 {
     int asked = ASKED;
 
     if (atomic_load(&trace.stage) == WALKING) {
-        return false; /* The previous one is still at it. */
+        return false; /* The thread of the previous request is still walking its stack. */
     }
     trace.thread = thread;
     trace.then = then;
     atomic_store(&trace.stage, ASKED);
-    (void)pthread_kill(thread, SIGRTMIN); /* If it fails, there is no answer. */
+    (void)pthread_kill(thread, SIGRTMIN); /* If this fails, the wait below times out. */
     for (unsigned ms = 0; ms < WAIT_MS && atomic_load(&trace.stage) != DONE; ms += POLL_MS) {
         clock_sleep_ms(POLL_MS);
     }
     return !atomic_compare_exchange_strong(&trace.stage, &asked, IDLE) && asked == DONE;
 }
 
-/* Returns as snprintf() does. */
+/* Returns the untruncated length, like snprintf(). */
 static int format_frame(uintptr_t address, char *text, size_t size)
 {
     struct link_map *module;

@@ -10,23 +10,23 @@
 
 struct backtrace {
     unsigned n_frames;
-    uintptr_t frames[BACKTRACE_MOST_FRAMES]; /* The innermost first. */
+    uintptr_t frames[BACKTRACE_MOST_FRAMES]; /* Innermost frame first. */
 };
 
-/* The stack of the calling thread. In a signal handler, it begins at the interrupted instruction.
- * The first call of a process must not be in a handler, as the unwinder initializes itself then. */
+/* Capture the calling thread's stack; in a signal handler, from the interrupted instruction. The
+ * process's first call initializes the unwinder, and must not be made in a handler. */
 void backtrace_walk(struct backtrace *stack);
 
-/* Once, before backtrace_of(). It takes the signal SIGRTMIN. */
+/* Install the handler for SIGRTMIN. Call it once, before backtrace_of(). */
 void backtrace_prepare(void);
 
-/* Interrupt @thread, and write where it is to @text, innermost frame first, as far as there is
- * room: "holdfastd+0x4f2a1 libuv.so.1+0xf9d0(uv_run)". addr2line takes these offsets. Without an
- * answer from the thread within two seconds, @text says so.
+/* Interrupt @thread and write its stack to @text, innermost frame first, truncated to @size:
+ * "holdfastd+0x4f2a1 libuv.so.1+0xf9d0(uv_run)". addr2line accepts these offsets. If the thread
+ * does not respond within two seconds, @text says so.
  *
- * Then the thread calls @then, unless that is NULL, in a signal handler; and it continues.
+ * If @then is not NULL, @thread calls it from the signal handler before it resumes.
  *
- * Allocates nothing, so @thread may hold the lock of malloc(). One call at a time. */
+ * Allocates nothing, so @thread may hold malloc()'s lock. Calls must not overlap. */
 void backtrace_of(pthread_t thread, void (*then)(void), char *text, size_t size);
 
 #endif

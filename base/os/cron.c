@@ -1,5 +1,5 @@
-/* A time zone tells which local time it is at a moment. The way back is computed here, with the
- * rules of cron.h for times that the clocks skip or repeat. */
+/* A time zone only maps UTC to local time. This file computes the inverse, following the rules
+ * in cron.h for local times that a clock change skips or repeats. */
 #include "base/os/cron.h"
 
 #include <string.h>
@@ -10,7 +10,7 @@
 #define HOUR   3600
 #define DAY    86400
 
-/* February 29 that has to be a certain weekday can be 40 years away. */
+/* How far ahead to search. A February 29 on a given weekday can be 40 years away. */
 #define HORIZON (41ll * 366 * DAY)
 
 #define SUNDAY   0u
@@ -18,13 +18,13 @@
 
 /* --- Time zones --- */
 
-/* The zones below this prefix are those of the same names, for clocks that count leap seconds. */
+/* tzdata has a copy of each zone under this prefix, for clocks that count leap seconds. */
 #define LEAP_SECONDS "right/"
 
-/* The file is read for each question, so that an update of tzdata counts at once. */
+/* The zone file is read on every call, so a tzdata update takes effect immediately. */
 static enum status open_zone(struct slice name, struct zone *zone)
 {
-    /* Stored schedules may have such a name. The cluster time does not count leap seconds. */
+    /* Stored schedules may use the prefix. Strip it, because cluster time ignores leap seconds. */
     if (slice_starts_with(name, slice_of_string(LEAP_SECONDS))) {
         name = slice_from(name, strlen(LEAP_SECONDS));
     }
@@ -69,8 +69,8 @@ enum status cron_check_zone(struct slice name, struct zone_names *names, struct 
     return STATUS_OK;
 }
 
-/* When the clocks show @local, which is counted as if it were UTC. The first time of a repeated
- * one, and the end of the jump for one that is skipped. */
+/* Convert @local (wall-clock time, encoded as if it were UTC) to UTC. A repeated local time maps
+ * to its first occurrence, and a skipped one to the instant of the clock change. */
 static int64_t moment_of(const struct zone *zone, int64_t local)
 {
     int64_t before = zone_offset(zone, local - DAY);
@@ -96,7 +96,7 @@ static int64_t moment_of(const struct zone *zone, int64_t local)
     return high;
 }
 
-/* --- The next time --- */
+/* --- Finding the next matching time --- */
 
 static unsigned days_in_month(const struct calendar_time *parts)
 {
@@ -159,7 +159,7 @@ static bool fits_day(const struct cron *cron, const struct calendar_time *parts)
     return cron->has_days && cron->has_weekdays ? day || weekday : day && weekday;
 }
 
-/* Not for the 30th of February, say. Such a search would go through the whole horizon. */
+/* False for impossible dates such as February 30, whose search would scan the whole HORIZON. */
 static bool has_any_day(const struct cron *cron)
 {
     static const unsigned longest[] = {31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
@@ -175,12 +175,13 @@ static bool has_any_day(const struct cron *cron)
     return cron->has_days && cron->has_weekdays;
 }
 
-/* How many seconds after @local, a whole minute, it is worth to look again; 0: it fits. */
+/* Seconds to skip from @local (a whole minute); 0 if it matches @cron. */
 static int64_t misses_by(const struct cron *cron, int64_t local)
 {
     struct calendar_time parts = calendar_split(local);
 
-    /* To two days before the year or month ends: clocks have been set forward by a whole day. */
+    /* When skipping a year or month, stop two days before its end, because a clock change can
+     * move local time ahead by a whole day. */
     if (!fits_year(cron, parts.year) && parts.month < 12) {
         return calendar_month_start(parts.year, 13) - 2 * DAY - local;
     }
@@ -201,7 +202,7 @@ static int64_t end_of_search(const struct cron *cron, int64_t start)
     return cron->has_years ? calendar_month_start(CRON_LAST_YEAR, 13) + DAY : start + HORIZON;
 }
 
-/* By the clock on the wall. */
+/* Search in local time, so a time that a clock change repeats matches only once. */
 static int64_t next_by_clock(const struct cron *cron, const struct zone *zone, int64_t after)
 {
     int64_t local = after + zone_offset(zone, after);
@@ -224,7 +225,7 @@ static int64_t next_by_clock(const struct cron *cron, const struct zone *zone, i
     return 0;
 }
 
-/* By the time that passes: what the clocks show twice comes twice. */
+/* Search in UTC, so a local time that a clock change repeats matches twice. */
 static int64_t next_by_hours(const struct cron *cron, const struct zone *zone, int64_t after)
 {
     int64_t moment = after - after % MINUTE + MINUTE;
@@ -236,13 +237,13 @@ static int64_t next_by_hours(const struct cron *cron, const struct zone *zone, i
         if (missed == 0) {
             return moment;
         }
-        /* The clocks may change before a day is over. */
+        /* Shorten long skips, because the UTC offset may change on the way. */
         moment += missed > 4 * HOUR ? missed - 3 * HOUR : missed > HOUR ? HOUR : missed;
     }
     return 0;
 }
 
-/* The start of the first minute after @after that fits; 0: there is none. */
+/* The start of the first matching minute after @after; 0 if there is none. */
 static int64_t next_minute(const struct cron *cron, const struct zone *zone, int64_t after)
 {
     if (!has_any_day(cron)) {
@@ -284,8 +285,9 @@ enum status cron_next(const struct cron *cron, struct slice zone_name, uint64_t 
     return status;
 }
 
-/* The time after @time_ms, which is done. If that is none by the files of this machine, another one
- * found it by other clock changes, and the same local time may come here within an hour. */
+/* Find the next run after the one at @time_ms. If @time_ms does not match under this node's
+ * tzdata, a node with different rules computed it. Skip an hour then, or the same local time might
+ * run twice. */
 static enum status next_behind(const struct cron *cron, const struct zone *zone, uint64_t time_ms,
                                uint64_t *next_ms)
 {
@@ -299,7 +301,7 @@ static enum status next_behind(const struct cron *cron, const struct zone *zone,
                    own_ms == time_ms || cron->is_hourly ? time_ms : time_ms + HOUR * 1000, next_ms);
 }
 
-/* The last time in the minute of @time_ms that has come by @now_ms. */
+/* The latest matching second in the minute of @time_ms that is not after @now_ms. */
 static uint64_t last_in_minute(const struct cron *cron, uint64_t time_ms, uint64_t now_ms)
 {
     uint64_t start_ms = time_ms - time_ms % (MINUTE * UINT64_C(1000));
@@ -319,7 +321,7 @@ static enum status catch_up_in(const struct cron *cron, const struct zone *zone,
     enum status status = STATUS_OK;
 
     *run_ms = due_ms;
-    /* Look back as far as one of them has come, so that few are counted after years. */
+    /* Look for a recent match in growing windows, to avoid iterating over years of missed runs. */
     for (size_t i = 0; i < sizeof spans / sizeof *spans && *run_ms == due_ms; i++) {
         uint64_t from_ms = now_ms - spans[i] * 1000;
         uint64_t found_ms = 0;

@@ -1,8 +1,8 @@
-/* The times of a cron expression in a time zone.
+/* Computes when a cron expression fires in a time zone. Any thread may call these functions.
  *
- * Clock changes count as they do for cron. A time that the clocks skip comes right after the jump,
- * and one that they repeat comes once; but if the hours begin with "*", each hour that passes
- * counts. Any thread. */
+ * Clock changes are handled as in cron: a skipped local time fires right after the change, and a
+ * repeated one fires once. But if the hour field begins with "*", every hour that elapses
+ * counts. */
 #ifndef HOLDFAST_BASE_CRON_H
 #define HOLDFAST_BASE_CRON_H
 
@@ -12,19 +12,19 @@
 #include "base/os/zone.h"
 #include "base/text/cron_expression.h"
 
-/* May a new schedule have this time zone, like Europe/Berlin? If so, @names gets its names.
- * STATUS_INVALID: @error says why not. The functions below also work with the zones that only
- * stored schedules can have. */
+/* Check that a new schedule may use the time zone @name, such as Europe/Berlin, and fill in
+ * @names. Returns STATUS_INVALID if not. The functions below also accept some zones that are
+ * rejected here, because stored schedules may use them. */
 MUST_USE enum status cron_check_zone(struct slice name, struct zone_names *names,
                                      struct error *error);
 
-/* The first time after @after_ms. STATUS_END: there is none for years; STATUS_NOT_FOUND: the time
- * zone is unknown here. */
+/* Find the first matching time after @after_ms. Returns STATUS_END if there is none within the
+ * search horizon, and STATUS_NOT_FOUND if this node does not know the time zone. */
 MUST_USE enum status cron_next(const struct cron *cron, struct slice zone_name, uint64_t after_ms,
                                uint64_t *next_ms);
 
-/* What is to be done at @now_ms about something that was to happen at @due_ms: the last time that
- * has come (*run_ms), and the next one. Statuses as above. */
+/* For a schedule that was due at @due_ms, set *@run_ms to the latest matching time up to
+ * @now_ms, and *@next_ms to the following one. Returns the same statuses as cron_next(). */
 MUST_USE enum status cron_catch_up(const struct cron *cron, struct slice zone_name, uint64_t due_ms,
                                    uint64_t now_ms, uint64_t *run_ms, uint64_t *next_ms);
 

@@ -1,4 +1,4 @@
-/* Directories with everything in them. Any thread that may wait for a disk. */
+/* Recursive removal of directories. Blocks on disk I/O; callable from any thread. */
 #ifndef HOLDFAST_BASE_FILE_TREE_H
 #define HOLDFAST_BASE_FILE_TREE_H
 

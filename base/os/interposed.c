@@ -10,7 +10,7 @@ interposed_fn *interposed_original(interposed_fn *_Atomic *found, const char *na
     interposed_fn *original = atomic_load(found);
 
     if (original == NULL) {
-        /* POSIX lets a function be found as what is not one. */
+        /* POSIX allows converting dlsym()'s result to a function pointer; ISO C needs a union. */
         union {
             void *found;
             interposed_fn *function;

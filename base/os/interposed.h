@@ -1,14 +1,15 @@
-/* A function that this program defines although a library has it, to change what other libraries
- * get from it: the dynamic linker prefers the program's. Here is the library's own. Any thread. */
+/* Finds the original of a library function that this program overrides. The dynamic linker
+ * prefers the program's definition, so calls from other libraries reach the override too.
+ * Thread-safe. */
 #ifndef HOLDFAST_BASE_INTERPOSED_H
 #define HOLDFAST_BASE_INTERPOSED_H
 
 #include <stdatomic.h>
 
-/* To be cast to what it is. */
+/* Generic function type; cast it to the real signature. */
 typedef void interposed_fn(void);
 
-/* The library's function @name, which is looked up once for each *@found (NULL at first). */
+/* Returns the library's own function @name. The result is cached in *@found, initially NULL. */
 interposed_fn *interposed_original(interposed_fn *_Atomic *found, const char *name);
 
 #endif

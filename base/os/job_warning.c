@@ -28,7 +28,7 @@ void job_warning_set(enum job_warning kind, const char *format, ...)
 
     va_start(arguments, format);
     CHECK(pthread_mutex_lock(&mutex) == 0);
-    (void)vsnprintf(texts[kind], JOB_WARNING_BYTES, format, arguments); /* May cut it off. */
+    (void)vsnprintf(texts[kind], JOB_WARNING_BYTES, format, arguments); /* May be truncated. */
     CHECK(pthread_mutex_unlock(&mutex) == 0);
     va_end(arguments);
 }

@@ -1,6 +1,6 @@
-/* A problem that a background job has found, for status and /readyz.
+/* Warnings from background jobs, shown in the node's status and in /readyz.
  *
- * There is one text for each kind of job in the process. Any thread. */
+ * The process holds at most one warning for each kind of job. Thread-safe. */
 #ifndef HOLDFAST_BASE_JOB_WARNING_H
 #define HOLDFAST_BASE_JOB_WARNING_H
 
@@ -18,16 +18,16 @@ enum job_warning {
     JOB_WARNINGS
 };
 
-/* The name of the warning for programs. */
+/* The warning's machine-readable code. */
 const char *job_warning_code(enum job_warning kind);
 
-/* A longer text is cut off. */
+/* Set or replace the warning of @kind. The text is truncated to fit JOB_WARNING_BYTES. */
 void job_warning_set(enum job_warning kind, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 void job_warning_clear(enum job_warning kind);
 
-/* False: there is none. @text may be NULL. It can quote another system, so it may not be UTF-8.
- */
+/* Returns whether a warning of @kind is set, and copies it to @text unless that is NULL. The
+ * text may quote another system, so it may not be valid UTF-8. */
 bool job_warning_find(enum job_warning kind, char text[JOB_WARNING_BYTES]);
 
 #endif

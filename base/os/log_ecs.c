@@ -7,9 +7,9 @@
 
 #define ECS_VERSION "8.11.0"
 #define NS_PER_MS   1000000
-#define NAME_BYTES  40U /* Of a field. So all names fit into a line, whatever they are. */
+#define NAME_BYTES  40U /* Field names are truncated to this, so all of them fit in a line. */
 
-/* Names in messages for which the schema has a field, or which mean the same as another name. */
+/* Field names that map to a standard ECS field, or that are synonyms of another name. */
 static const struct alias {
     const char *name;
     const char *field;
@@ -28,7 +28,7 @@ static const struct alias {
 struct writer {
     char *line;
     size_t used;
-    bool is_full; /* Something did not fit, and the line is useless. */
+    bool is_full; /* The line overflowed, and must be formatted again with shorter strings. */
     bool is_cut;
 };
 
@@ -47,7 +47,7 @@ static void put(struct writer *writer, const char *text)
     put_bytes(writer, text, strlen(text));
 }
 
-/* With zeros in front, up to @width. snprintf() is not allowed in a signal handler. */
+/* Write @number, zero-padded to @width. snprintf() is not allowed in a signal handler. */
 static void put_digits(struct writer *writer, uint64_t number, size_t width)
 {
     char digits[20];
@@ -99,7 +99,7 @@ static void put_time(struct writer *writer, uint64_t wall_ms)
     put(writer, "Z");
 }
 
-/* Returns the factor that converts a number to the unit of the field. */
+/* Write the ECS name for @name. Returns the factor that converts a value to that field's unit. */
 static int64_t put_name(struct writer *writer, struct slice name)
 {
     for (size_t i = 0; i < sizeof aliases / sizeof *aliases; i++) {
@@ -163,7 +163,8 @@ size_t log_ecs_format(const struct log_ecs_event *event, char line[LOG_LINE_BYTE
                    "with short texts, all fields fit");
 
     put_event(&writer, event, LOG_LINE_BYTES, LOG_LINE_BYTES);
-    /* The message repeats the fields, so it gets half as much as each of them. */
+    /* Lower the limit on string lengths until the line fits. The message repeats the fields, so
+     * it gets half the limit of a field. */
     for (size_t most = 2 * LOG_LINE_BYTES; writer.is_full; most -= most / 8) {
         writer = (struct writer){.line = line};
         put_event(&writer, event, most / 2, most);

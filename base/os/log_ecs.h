@@ -1,7 +1,7 @@
-/* A line of the log in the Elastic Common Schema (ECS), as the ECS logging specification describes
- * it: one JSON object with dotted names that begins with @timestamp, log.level and message.
+/* Formats a log line in the Elastic Common Schema (ECS), following the ECS logging specification:
+ * one JSON object with dotted names that begins with @timestamp, log.level and message.
  *
- * Allowed in a signal handler. */
+ * Async-signal-safe. */
 #ifndef HOLDFAST_BASE_LOG_ECS_H
 #define HOLDFAST_BASE_LOG_ECS_H
 
@@ -9,20 +9,20 @@
 
 #include "base/os/log_fields.h"
 
-/* With the line feed. A pipe takes this much at once or not at all. */
+/* Maximum line size, including the line feed. Pipe writes up to this size are atomic. */
 #define LOG_LINE_BYTES PIPE_BUF
 
 struct log_ecs_event {
     uint64_t wall_ms;
     const char *level;
-    const char *node; /* Empty: not known yet. */
+    const char *node; /* Node name; empty if not known yet. */
     const char *subject;
     struct slice message;
-    const struct log_fields *fields; /* NULL: none. */
+    const struct log_fields *fields; /* May be NULL. */
 };
 
-/* Write @event and a line feed to @line, and return their size. If it is too long, the longest
- * texts are cut, no field is left out, and "holdfast.truncated" is added. */
+/* Write @event and a line feed to @line, and return the size. If the line would be too long, the
+ * longest strings are truncated and "holdfast.truncated" is added; no field is omitted. */
 size_t log_ecs_format(const struct log_ecs_event *event, char line[LOG_LINE_BYTES]);
 
 #endif

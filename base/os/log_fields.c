@@ -7,13 +7,13 @@
 
 struct conversion {
     size_t width;
-    bool has_precision; /* ".*" */
+    bool has_precision; /* The conversion has a ".*" precision. */
     enum { SIZE_INT, SIZE_LONG, SIZE_LONG_LONG, SIZE_SIZE } size;
     char letter;
     const char *end;
 };
 
-/* NULL: there is no room. */
+/* Append a field named @name. Returns NULL if the list is full. */
 static struct log_field *next_field(struct log_fields *fields, struct slice name)
 {
     if (fields->n == LOG_MAX_FIELDS) {
@@ -71,7 +71,7 @@ void log_fields_add_number(struct log_fields *fields, const char *name, uint64_t
     add_number(fields, slice_of_string(name), saturate(number));
 }
 
-/* --- Formats --- */
+/* --- Format strings --- */
 
 /* The size of the "{name}" at @text, if a conversion follows it; else 0. */
 static size_t mark_size(const char *text)
@@ -96,7 +96,7 @@ const char *log_fields_plain_format(const char *format, char plain[LOG_FORMAT_BY
     return plain;
 }
 
-/* @text follows the "%". */
+/* Parse a printf conversion. @text points just after its "%". */
 static struct conversion read_conversion(const char *text)
 {
     struct conversion conversion = {.size = SIZE_INT};
@@ -119,7 +119,7 @@ static struct conversion read_conversion(const char *text)
     return conversion;
 }
 
-/* The word of @format that ends at @end. */
+/* The run of @characters in @format that ends at @end. */
 static struct slice word_before(const char *format, const char *end, const char *characters)
 {
     const char *start = end;
@@ -130,7 +130,7 @@ static struct slice word_before(const char *format, const char *end, const char 
     return slice_of(start, (size_t)(end - start));
 }
 
-/* Of the conversion from @start to @end. Empty: it has none. */
+/* The field name for the conversion from @start to @end; empty if it has none. */
 static struct slice name_of(const char *format, const char *start, const char *end)
 {
     struct slice before = slice_of(format, (size_t)(start - format));
@@ -152,7 +152,7 @@ static struct slice name_of(const char *format, const char *start, const char *e
     return slice_of(NULL, 0);
 }
 
-/* NOLINTBEGIN(bugprone-branch-clone): it does not see that the types differ. */
+/* NOLINTBEGIN(bugprone-branch-clone): the check does not see that the types differ. */
 static uint64_t take_unsigned(const struct conversion *conversion, va_list *args)
 {
     switch (conversion->size) {
@@ -192,7 +192,7 @@ static struct slice take_text(int precision, va_list *args)
     return slice_of(text, precision < 0 ? strlen(text) : strnlen(text, (size_t)precision));
 }
 
-/* False: the conversion is unknown, and so is the place of the arguments after it. */
+/* Returns false for an unknown conversion, because later arguments cannot be located then. */
 static bool add_argument(struct log_fields *fields, struct slice name,
                          const struct conversion *conversion, va_list *args)
 {

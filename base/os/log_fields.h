@@ -1,13 +1,13 @@
-/* The values of a line of the log, each with a name, for the ecs format.
+/* The named values of a log line, for the ecs log format.
  *
- * Names come only from the program: from a format string, or from the caller. A finished message is
- * never parsed, so no text of a client or a peer can add a field. In a format,
+ * Names come only from the program: from a format string, or from the caller. A formatted message
+ * is never parsed, so text from a client or a peer cannot add a field. In a format string:
  *
- *   name=%s, name="%s"   give the field "name";
+ *   name=%s, name="%s"   produce the field "name";
  *   {name}%s             does so too, but the message does not show "{name}";
- *   ...: %s, or only %s  at the end gives "error.message".
+ *   ...: %s, or only %s  at the end produces "error.message".
  *
- * %d and %u give numbers, and %s and %x give texts. A name with a dot is a field of the Elastic
+ * %d and %u produce numbers, and %s and %x strings. A name with a dot is a field of the Elastic
  * Common Schema. Others are our own, except for a few that log_ecs.c translates. Each name must
  * have the same type in all lines.
  *
@@ -20,7 +20,7 @@
 #include "base/core/slice.h"
 #include "base/text/hex.h"
 
-#define LOG_MAX_FIELDS   24U /* Further ones are left out. */
+#define LOG_MAX_FIELDS   24U /* Further fields are dropped. */
 #define LOG_FORMAT_BYTES 512U
 
 struct log_field {
@@ -28,10 +28,10 @@ struct log_field {
     bool is_number;
     int64_t number;
     struct slice text;
-    char digits[HEX_NUMBER_BYTES]; /* The text of a %x. */
+    char digits[HEX_NUMBER_BYTES]; /* Storage for @text if the conversion was %x. */
 };
 
-/* Set n to 0 first. Names and texts are borrowed. */
+/* Initialize by setting n to 0. Names and texts are borrowed, not copied. */
 struct log_fields {
     unsigned n;
     struct log_field list[LOG_MAX_FIELDS];
@@ -40,11 +40,11 @@ struct log_fields {
 /* An empty @text adds nothing. */
 void log_fields_add_text(struct log_fields *fields, const char *name, struct slice text);
 
-/* Elasticsearch refuses numbers above INT64_MAX, so they become that. */
+/* @number is clamped to INT64_MAX, because Elasticsearch rejects larger values. */
 void log_fields_add_number(struct log_fields *fields, const char *name, uint64_t number);
 
-/* Add the values that have a name in @format, up to the first conversion that is not listed
- * above. */
+/* Add the arguments that have a name in @format. Stops at the first conversion other than %s,
+ * %d, %u, %x or %%. */
 void log_fields_add_formatted(struct log_fields *fields, const char *format, va_list args);
 
 /* @format without its "{name}" marks, for printf(). The result is @plain or @format. */

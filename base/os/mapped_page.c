@@ -63,6 +63,6 @@ bool mapped_page_find(const void *address, struct mapped_page *page)
             }
         }
     }
-    (void)close(fd); /* Only read. */
+    (void)close(fd); /* Nothing was written. */
     return is_found;
 }

@@ -1,5 +1,5 @@
-/* Which file is mapped at an address, so that a handler of SIGBUS can tell a file that is too short
- * from a read error. It allocates nothing and takes no lock. One thread at a time. */
+/* Finds the file that is mapped at an address, so that a SIGBUS handler can distinguish a
+ * truncated file from a read error. Allocates nothing and takes no lock. Not thread-safe. */
 #ifndef HOLDFAST_BASE_MAPPED_PAGE_H
 #define HOLDFAST_BASE_MAPPED_PAGE_H
 
@@ -7,12 +7,12 @@
 #include <stdint.h>
 
 struct mapped_page {
-    const char *path; /* Canonical. It is valid until the next call. */
+    const char *path; /* Canonical path; valid until the next call. */
     uint64_t offset;
-    bool is_beyond_end; /* False also if the size of the file is unknown. */
+    bool is_beyond_end; /* @offset is past the end of the file; false if its size is unknown. */
 };
 
-/* False: no file is mapped there. */
+/* Returns false if no file is mapped at @address. */
 bool mapped_page_find(const void *address, struct mapped_page *page);
 
 #endif

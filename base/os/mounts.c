@@ -23,14 +23,14 @@ static bool is_mounted(const char *directory)
 {
     FILE *mounts = setmntent(TABLE_OF_MOUNTED, "re");
     const struct mntent *entry;
-    bool is_there = mounts == NULL; /* Nobody can know. */
+    bool is_there = mounts == NULL; /* If the table is unreadable, assume that it is mounted. */
 
     while (mounts != NULL && (entry = getmntent(mounts)) != NULL) {
         is_there = is_there || (is_at_or_above(entry->mnt_dir, directory) &&
                                 is_at_or_above(directory, entry->mnt_dir));
     }
     if (mounts != NULL) {
-        (void)endmntent(mounts); /* Always 1. */
+        (void)endmntent(mounts); /* Always returns 1. */
     }
     return is_there;
 }
@@ -53,7 +53,7 @@ enum status mounts_check(const char *path, struct error *error)
         }
     }
     if (table != NULL) {
-        (void)endmntent(table); /* Always 1. */
+        (void)endmntent(table); /* Always returns 1. */
     }
     return status;
 }

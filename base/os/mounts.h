@@ -1,12 +1,12 @@
-/* Whether the file systems that a path leads through are there. What is written below a mount point
- * that nothing is mounted on fills the disk of the system, and is lost with it. */
+/* Checks that the file systems on a path are mounted. Data written below an unmounted mount
+ * point would fill the system disk, and be lost if that disk fails. */
 #ifndef HOLDFAST_BASE_MOUNTS_H
 #define HOLDFAST_BASE_MOUNTS_H
 
 #include "base/core/error.h"
 
-/* STATUS_IO: /etc/fstab has a file system for @path (absolute) or a directory above it, and it is
- * not mounted. */
+/* Returns STATUS_IO if /etc/fstab lists a mount point at or above the absolute @path, and
+ * nothing is mounted there. */
 MUST_USE enum status mounts_check(const char *path, struct error *error);
 
 #endif

@@ -18,15 +18,15 @@ static const uint8_t utf32_big_mark[] = {0, 0, 0xfe, 0xff};
 
 /* --- UTF-16 --- */
 
-/* Two bytes of one character of UTF-16. */
+/* The UTF-16 code unit at byte offset @i. */
 static uint32_t unit_at(struct slice text, size_t i, bool is_big)
 {
     return is_big ? (uint32_t)text.data[i] << 8 | text.data[i + 1]
                   : (uint32_t)text.data[i + 1] << 8 | text.data[i];
 }
 
-/* By its mark, or, without one, as its first two characters are ASCII: no other text has NULs in
- * such places. */
+/* Detect UTF-16 by its byte-order mark, or by two leading ASCII characters: no other encoding
+ * has NUL bytes in those positions. */
 static bool is_utf16(struct slice text, bool is_big)
 {
     if (text.size < 2) {
@@ -70,12 +70,13 @@ static bool is_surrogate(uint32_t unit, uint32_t first)
     return unit >= first && unit < first + 0x400;
 }
 
-/* False if @text is no UTF-16 after all. */
+/* Returns false if @text is not valid UTF-16. */
 static bool decode_utf16(struct slice text, bool is_big, struct buffer *out)
 {
     size_t i = unit_at(text, 0, is_big) == 0xfeff ? 2 : 0;
 
-    (void)buffer_reserve(out, text.size / 2 * 3 + 1); /* All at once: no copy is left behind. */
+    /* Reserve once, because reallocating would leave copies of secret keys in freed memory. */
+    (void)buffer_reserve(out, text.size / 2 * 3 + 1);
     for (; i + 1 < text.size; i += 2) {
         uint32_t c = unit_at(text, i, is_big);
 
@@ -88,7 +89,7 @@ static bool decode_utf16(struct slice text, bool is_big, struct buffer *out)
             }
         }
         if (c >= 0xd800 && c < 0xe000) {
-            return false; /* Half a pair. */
+            return false; /* Unpaired surrogate. */
         }
         append_character(out, c);
     }
@@ -116,13 +117,13 @@ enum status saved_text_decode(struct buffer *text, const char *name, struct erro
         buffer_close(&decoded);
         return error_set(error, STATUS_INVALID, "%s is not valid UTF-16: " SAVE_AS_UTF8, name);
     }
-    explicit_bzero(text->data, text->size); /* It may have keys. */
+    explicit_bzero(text->data, text->size); /* The text may contain secret keys. */
     buffer_close(text);
     *text = decoded;
     return STATUS_OK;
 }
 
-/* --- Other encodings --- */
+/* --- Validation --- */
 
 enum status saved_text_check(struct slice text, const char *name, struct error *error)
 {
@@ -155,13 +156,14 @@ static enum status read_all(int fd, const char *path, size_t most, struct buffer
 {
     ssize_t got = 1;
 
-    (void)buffer_reserve(text, most + 1); /* Once: growing would leave copies of keys behind. */
+    /* Reserve once, because reallocating would leave copies of secret keys in freed memory. */
+    (void)buffer_reserve(text, most + 1);
     while (got != 0 && text->size <= most) {
         got = read(fd, text->data + text->size, most + 1 - text->size);
         if (got < 0 && errno != EINTR) {
             return files_error("read", path, error);
         }
-        (void)buffer_extend(text, got > 0 ? (size_t)got : 0); /* The bytes are there already. */
+        (void)buffer_extend(text, got > 0 ? (size_t)got : 0); /* read() has filled these bytes. */
     }
     return text->size <= most
                ? STATUS_OK
@@ -179,12 +181,12 @@ enum status saved_text_read(const char *path, size_t most, struct buffer *text, 
         return files_error("read", path, error);
     }
     status = read_all(fd, path, most, &found, error);
-    (void)close(fd); /* Only read. */
+    (void)close(fd); /* Nothing was written. */
     if (status == STATUS_OK) {
         status = saved_text_decode(&found, path, error);
     }
     if (status != STATUS_OK) {
-        explicit_bzero(found.data, found.size); /* As above. */
+        explicit_bzero(found.data, found.size); /* The text may contain secret keys. */
         buffer_close(&found);
         return status;
     }

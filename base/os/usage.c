@@ -11,7 +11,7 @@
 
 #include "base/core/check.h"
 
-#define LINE_BYTES 4200 /* A path of a control group, and what stands before it. */
+#define LINE_BYTES 4200 /* Fits a line of /proc/self/cgroup: a path and its prefix. */
 
 /* --- Memory --- */
 
@@ -37,7 +37,8 @@ uint64_t usage_memory_bytes(void)
     return kib * 1024;
 }
 
-/* The number after @prefix at the start of a line; "max", or no such line or file: none. */
+/* The number after @prefix at the start of a line; UINT64_MAX for "max" or a missing line or
+ * file. */
 static uint64_t read_limit(const char *path, const char *prefix)
 {
     FILE *file = fopen(path, "re");
@@ -63,14 +64,14 @@ struct limit_file {
 };
 
 #define LIMIT_FILES 2
-/* The kernel slows a group down and reclaims its memory above memory.high. */
+/* memory.high counts too: above it, the kernel throttles the cgroup and reclaims its memory. */
 static const struct limit_file version_2[LIMIT_FILES] = {{"memory.max", ""}, {"memory.high", ""}};
-/* The second includes parents that a container cannot see. */
+/* hierarchical_memory_limit includes parent cgroups that a container cannot see. */
 static const struct limit_file version_1[LIMIT_FILES] = {
     {"memory.limit_in_bytes", ""}, {"memory.stat", "hierarchical_memory_limit "}};
 
-/* The lowest limit of @group and of all groups around it. A container may see its own group as the
- * top, under a path that is the host's: groups that are not there limit nothing. */
+/* The lowest memory limit of @group and its ancestors. Missing groups are skipped, because a
+ * container may see its own cgroup mounted at @top while @group is still the host's path. */
 static uint64_t lowest_limit(const char *top, char *group,
                              const struct limit_file files[LIMIT_FILES])
 {
@@ -83,7 +84,7 @@ static uint64_t lowest_limit(const char *top, char *group,
             uint64_t limit;
 
             (void)snprintf(path, sizeof path, "%s%s/%s", top, group,
-                           files[i].name); /* Cut off, it is no file. */
+                           files[i].name); /* A truncated path fails to open. */
             limit = read_limit(path, files[i].prefix);
             lowest = limit < lowest ? limit : lowest;
         }
@@ -95,7 +96,8 @@ static uint64_t lowest_limit(const char *top, char *group,
     }
 }
 
-/* One line of /proc/self/cgroup: "NUMBER:CONTROLLERS:PATH", without controllers in version 2. */
+/* The memory limit for a line of /proc/self/cgroup: "NUMBER:CONTROLLERS:PATH". CONTROLLERS is
+ * empty in cgroup v2. */
 static uint64_t limit_of_line(const char *root, char *line)
 {
     char *controllers = strchr(line, ':');
@@ -152,7 +154,7 @@ uint64_t usage_memory_limit_bytes(const char *root)
     return lowest;
 }
 
-/* --- The rest --- */
+/* --- CPU time, page faults and file descriptors --- */
 
 uint64_t usage_processor_ns(void)
 {
@@ -182,5 +184,5 @@ unsigned usage_descriptors(void)
         count += entry->d_name[0] != '.' ? 1 : 0;
     }
     (void)closedir(directory); /* Nothing was written. */
-    return count - 1;          /* The directory itself was one. */
+    return count - 1;          /* Exclude the directory's own descriptor. */
 }

@@ -1,27 +1,27 @@
-/* What this process uses of its machine, and may use. Any thread: the system tells it without
- * looking at a disk. */
+/* Resource usage and limits of this process. Callable from any thread; no disk I/O. */
 #ifndef HOLDFAST_BASE_USAGE_H
 #define HOLDFAST_BASE_USAGE_H
 
 #include <stdint.h>
 
-/* Of memory, without files that are mapped; 0: the system does not say. */
+/* Resident memory, excluding mapped files; 0 if it is unknown. */
 uint64_t usage_memory_bytes(void);
 
-/* What it may come to before the system ends the process: the lowest limit of its control groups
- * (cgroups of version 2 or 1), or the memory of the machine. @root: where /proc and /sys are; "".
- */
+/* The memory that the process may use: the lowest of its cgroup limits (v1 or v2), the
+ * configured limit and physical memory. @root is prepended to /proc and /sys; pass "" except in
+ * tests. */
 uint64_t usage_memory_limit_bytes(const char *root);
-/* One more limit, for a group that the process cannot see; 0: none. Before threads start. */
+/* Set the limit of a cgroup that the process cannot see; 0 for no limit. Call before threads
+ * start. */
 void usage_configure_memory_limit(uint64_t bytes);
 
-/* Processor time of all its threads. */
+/* CPU time used by all threads of the process. */
 uint64_t usage_processor_ns(void);
 
 /* Page faults of the calling thread that waited for a disk. */
 uint64_t usage_thread_major_faults(void);
 
-/* Files, sockets and the like that are open. Takes longer the more there are. */
+/* The number of open file descriptors. Takes time proportional to that number. */
 unsigned usage_descriptors(void);
 
 #endif

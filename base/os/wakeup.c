@@ -11,7 +11,7 @@ static void on_readable(uv_poll_t *poll, int rv, int events)
     const struct wakeup *wakeup = poll->data;
     eventfd_t count;
 
-    (void)events; /* One kind was asked for. */
+    (void)events; /* Only UV_READABLE was requested. */
     CHECK(rv == 0);
     CHECK(eventfd_read(wakeup->fd, &count) == 0 || errno == EAGAIN);
     wakeup->on_woken(wakeup->data);
@@ -40,14 +40,14 @@ enum status wakeup_init(struct wakeup *wakeup, uv_loop_t *loop, wakeup_cb on_wok
 
 void wakeup_send(const struct wakeup *wakeup)
 {
-    CHECK(eventfd_write(wakeup->fd, 1) == 0); /* Its counter has 64 bits. */
+    CHECK(eventfd_write(wakeup->fd, 1) == 0); /* The 64-bit counter cannot overflow. */
 }
 
 static void on_poll_closed(uv_handle_t *handle)
 {
     const struct wakeup *wakeup = handle->data;
 
-    (void)close(wakeup->fd); /* It holds no data. */
+    (void)close(wakeup->fd); /* An eventfd has no data to lose. */
     if (wakeup->on_closed != NULL) {
         wakeup->on_closed(wakeup->data);
     }

@@ -1,8 +1,8 @@
-/* Lets any thread wake a libuv loop, where that happens thousands of times a second.
+/* Lets any thread wake a libuv loop, for paths that do so thousands of times a second.
  *
- * It does what uv_async_t does. But in libuv 1.44, which Debian 12 has, the loop spins until
- * uv_async_send() has returned, and then gives up its core (uv__async_spin()). On busy cores that
- * is the rule, as a thread that is woken takes the core of the one that woke it. */
+ * It replaces uv_async_t. In libuv 1.44 (Debian 12), the woken loop spins until uv_async_send() has
+ * returned, and then yields its core (uv__async_spin()). That is the common case on busy cores,
+ * because the woken thread preempts the sender. */
 #ifndef HOLDFAST_BASE_WAKEUP_H
 #define HOLDFAST_BASE_WAKEUP_H
 
@@ -21,15 +21,15 @@ struct wakeup {
     wakeup_cb on_closed;
 };
 
-/* On the loop's thread. STATUS_IO: the process has no more descriptors. */
+/* Call it on the loop's thread. Returns STATUS_IO if the process is out of file descriptors. */
 MUST_USE enum status wakeup_init(struct wakeup *wakeup, uv_loop_t *loop, wakeup_cb on_woken,
                                  void *data, struct error *error);
 
-/* Any thread: on_woken() will run on the loop, maybe once for several calls. */
+/* Make the loop call on_woken(). Several calls may be coalesced into one. Thread-safe. */
 void wakeup_send(const struct wakeup *wakeup);
 
-/* On the loop's thread, when all calls of wakeup_send() have returned. @on_closed, unless it is
- * NULL, runs later, from the loop, and may release the memory. */
+/* Call it on the loop's thread, after all calls of wakeup_send() have returned. @on_closed,
+ * which may be NULL, is called later from the loop, and may free @wakeup. */
 void wakeup_close(struct wakeup *wakeup, wakeup_cb on_closed);
 
 #endif

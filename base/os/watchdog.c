@@ -1,8 +1,8 @@
-/* Each watched thread counts its progress. Four times a second the watchdog reads that counter and
- * the thread's processor time, and adds up the time for as long as the counter stays the same.
+/* Each watched thread increments a progress counter. Four times a second, the watchdog reads that
+ * counter and the thread's CPU time, and accumulates the time while the counter stays the same.
  *
- * A stuck thread may hold any lock, so the watchdog allocates nothing and logs without locks. If it
- * blocks all the same, as on a log file whose disk hangs, the stuck thread ends the process. */
+ * A stuck thread may hold any lock, so the watchdog allocates nothing and logs without locks. If
+ * the watchdog still blocks, for example on a hung log disk, the stuck thread exits the process. */
 #include "base/os/watchdog.h"
 
 #include <pthread.h>
@@ -24,12 +24,13 @@
 
 #define SECOND_NS 1000000000ull
 #define SAMPLE_MS 250u
-/* Of one sample. When a virtual machine is suspended, its kernel may charge the whole pause to the
- * thread that was running. */
+/* Cap on the CPU time counted per sample. When a virtual machine is suspended, its kernel may
+ * charge the whole pause to the thread that was running. */
 #define MOST_SAMPLE_NS SECOND_NS
-#define LOG_WAIT_S     2u /* For the watchdog to log, before the stuck thread exits by itself. */
-#define STACK_BYTES    (256u << 10)
-#define MESSAGE_BYTES  3500u
+/* How long the stuck thread waits for the watchdog to log before it exits the process itself. */
+#define LOG_WAIT_S    2u
+#define STACK_BYTES   (256u << 10)
+#define MESSAGE_BYTES 3500u
 
 struct watched {
     atomic_uint progress; /* Only the thread itself writes it. */
@@ -39,14 +40,14 @@ struct watched {
     enum watchdog_action action;
     pthread_t thread;
     clockid_t clock;
-    unsigned seen_progress; /* At the last sample, ... */
-    uint64_t seen_ns;       /* ... with this processor time. */
-    uint64_t used_ns;       /* Since its last progress. */
+    unsigned seen_progress; /* @progress at the last sample. */
+    uint64_t seen_ns;       /* The thread's CPU time at the last sample. */
+    uint64_t used_ns;       /* CPU time used since the last progress. */
 };
 
 static _Thread_local struct watched self;
 
-/* A watched thread holds it only to enter and to leave. */
+/* Watched threads take this mutex only in watchdog_enter() and watchdog_leave(). */
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct queue threads = {{&threads.head, &threads.head}};
 static atomic_uint n_stuck;
@@ -104,7 +105,7 @@ bool watchdog_has_stuck_thread(void)
 
 /* --- The watchdog's thread --- */
 
-/* On the stuck thread, in a signal handler. */
+/* Runs on the stuck thread, in a signal handler. */
 static void exit_later(void)
 {
     for (unsigned left_s = LOG_WAIT_S; left_s > 0;) {
@@ -117,12 +118,13 @@ static void report_incident(const struct watched *watched, const char *backtrace
 {
     char message[64];
 
-    (void)snprintf(message, sizeof message, "the %s thread is stuck", watched->name); /* It fits. */
+    /* Cannot be truncated. */
+    (void)snprintf(message, sizeof message, "the %s thread is stuck", watched->name);
     incident_report(watched->action == WATCHDOG_EXIT ? INCIDENT_FATAL : INCIDENT_ERROR, "watchdog",
                     message, backtrace);
 }
 
-/* The backtrace comes first: it starts exit_later(), and logging may block. */
+/* Take the backtrace before logging: it starts exit_later(), which is needed if logging blocks. */
 static void report(const struct watched *watched)
 {
     bool exits = watched->action == WATCHDOG_EXIT;

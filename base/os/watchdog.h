@@ -1,6 +1,6 @@
-/* Finds threads that are stuck in an endless loop: they have used WATCHDOG_LIMIT_S of processor
- * time without making progress. Waiting uses none, so a slow disk or a stopped process is never
- * taken for that.
+/* Detects threads that are stuck in an endless loop: they have used WATCHDOG_LIMIT_S of CPU time
+ * without making progress. Waiting uses no CPU time, so a slow disk or a stopped process never
+ * triggers the watchdog.
  *
  * There is one watchdog per process. Until it is started, the other calls have no effect. */
 #ifndef HOLDFAST_BASE_WATCHDOG_H
@@ -18,20 +18,20 @@ enum watchdog_action {
     WATCHDOG_REPORT /* watchdog_has_stuck_thread() is true until the thread continues. */
 };
 
-/* Start its thread, which runs until the process ends. STATUS_IO. */
+/* Start the watchdog thread, which runs until the process ends. Returns STATUS_IO on failure. */
 MUST_USE enum status watchdog_start(int exit_status, struct error *error);
 
-/* Watch the calling thread, until it calls watchdog_leave(), as it must before it ends. @name is
- * borrowed. */
+/* Start watching the calling thread, which must call watchdog_leave() before it exits. @name
+ * must stay valid until then. */
 void watchdog_enter(const char *name, enum watchdog_action action);
 void watchdog_leave(void);
 
-/* The calling thread has returned to its loop. Also call it between the items of a finite batch
- * whose size clients choose, or many expensive requests could be taken for an endless loop. It only
- * increments a counter. Any thread. */
+/* Record that the calling thread has returned to its loop. Also call it between the items of a
+ * finite batch whose size clients choose, or many expensive requests could look like an endless
+ * loop. It only increments a counter, and any thread may call it. */
 void watchdog_progress(void);
 
-/* Any thread; takes no lock. */
+/* Thread-safe and lock-free. */
 bool watchdog_has_stuck_thread(void);
 
 #endif

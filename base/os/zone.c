@@ -1,5 +1,5 @@
-/* A file has a header and a block of data with times of 32 bits. From version 2 on, another header,
- * the same block with times of 64 bits, and a rule between two line feeds follow. Numbers are
+/* A TZif file has a header and a data block with 32-bit times. From version 2 on, they are followed
+ * by a second header, the block with 64-bit times, and a rule between two line feeds. Numbers are
  * big-endian.
  *
  *   header   "TZif", the version, 15 unused bytes, the six counts of enum count
@@ -17,7 +17,7 @@
 #include "base/text/zone_index.h"
 
 #define MAX_FILE_BYTES  (64u << 10) /* The largest zone has 4 KiB. */
-#define MAX_INDEX_BYTES (1u << 20)  /* It has about 110 KiB. */
+#define MAX_INDEX_BYTES (1u << 20)  /* The index file has about 110 KiB. */
 #define TYPE_BYTES      6
 #define MAX_OFFSET_S    (26 * 3600) /* RFC 8536, section 3.2. */
 
@@ -61,7 +61,7 @@ static bool is_consistent(const struct zone *zone, size_t n_types)
     return n_types > 0;
 }
 
-/* A header and its block. */
+/* Parse one header and its data block. */
 static bool take_block(struct wire_reader *reader, size_t time_bytes, struct zone *zone,
                        uint8_t *version)
 {
@@ -71,7 +71,7 @@ static bool take_block(struct wire_reader *reader, size_t time_bytes, struct zon
     *version = wire_get_u8(reader);
     (void)wire_get_raw(reader, 15); /* Unused. */
     for (size_t i = 0; i < COUNTS; i++) {
-        counts[i] = __builtin_bswap32(wire_get_u32(reader)); /* Which reads little-endian. */
+        counts[i] = __builtin_bswap32(wire_get_u32(reader)); /* The reader is little-endian. */
     }
     zone->n_transitions = counts[TRANSITIONS];
     zone->time_bytes = time_bytes;
@@ -113,7 +113,8 @@ bool zone_parse(struct slice bytes, struct zone *zone)
     return version == 0 || (take_block(&reader, 8, zone, &version) && take_rule(reader.rest, zone));
 }
 
-/* Letters, digits and _ + - in parts with a slash between them: nothing that leads elsewhere. */
+/* Allow only letters, digits, "_", "+" and "-" in slash-separated parts, to prevent path
+ * traversal. */
 static bool is_zone_name(struct slice name)
 {
     bool follows_slash = true;
@@ -172,7 +173,7 @@ static bool open_file(const char *directory, struct slice name, struct zone *zon
     return true;
 }
 
-/* A name in another case, or an old one. */
+/* Use the index to resolve a name with different letter case, or an obsolete alias. */
 static bool open_by_index(const char *directory, struct slice name, struct zone *zone)
 {
     struct buffer index = BUFFER_EMPTY;
@@ -197,7 +198,7 @@ static bool begins_with(struct slice name, const char *start)
            strncasecmp((const char *)name.data, start, strlen(start)) == 0;
 }
 
-/* "8", "08", "0530", "5:30" or "05:30". */
+/* Parse an offset such as "8", "08", "0530", "5:30" or "05:30". */
 static bool parse_minutes(struct slice text, unsigned *minutes)
 {
     bool has_colon = text.size >= 4 && text.data[text.size - 3] == ':';
@@ -218,7 +219,7 @@ static bool parse_minutes(struct slice text, unsigned *minutes)
     return number % 100 < 60 && *minutes <= 18 * 60;
 }
 
-/* "+05:30", also after "UTC" or "GMT". Plus is east, as in ISO 8601 and Java. */
+/* Accept "+05:30", optionally prefixed by "UTC" or "GMT". Plus is east, as in ISO 8601 and Java. */
 static bool open_offset(struct slice name, struct zone *zone)
 {
     unsigned minutes;
@@ -251,7 +252,7 @@ enum status zone_open(const char *directory, struct slice name, struct zone *zon
                : STATUS_NOT_FOUND;
 }
 
-/* --- Using --- */
+/* --- Offset lookup --- */
 
 int32_t zone_offset(const struct zone *zone, int64_t time_s)
 {

@@ -1,8 +1,8 @@
-/* A time zone, read from its file in the format TZif (RFC 8536).
+/* A time zone, read from its TZif file (RFC 8536).
  *
- * The C library knows one zone per process, in the variable TZ, and does not notice when its file
- * changes. A struct zone belongs to its caller, and has what the file had when it was opened. Any
- * thread that may wait for a disk. */
+ * The C library supports only one zone per process (TZ), and does not notice when its file changes.
+ * A struct zone belongs to the caller, and holds the file's contents from when it was opened. Any
+ * thread that may block on disk I/O can call these functions. */
 #ifndef HOLDFAST_BASE_ZONE_H
 #define HOLDFAST_BASE_ZONE_H
 
@@ -15,8 +15,9 @@
 #define ZONE_NAME_BYTES 64
 
 struct zone_names {
-    char spelled[ZONE_NAME_BYTES + 1]; /* In the right case; an offset is like +05:30. */
-    char file[ZONE_NAME_BYTES + 1]; /* Differs for an old name without a file; "" for an offset. */
+    char spelled[ZONE_NAME_BYTES + 1]; /* With the correct letter case, or like +05:30. */
+    /* The file that was read: the link's target for an alias without a file, "" for an offset. */
+    char file[ZONE_NAME_BYTES + 1];
 };
 
 struct zone {
@@ -25,20 +26,20 @@ struct zone {
     struct buffer file;
     size_t n_transitions;
     size_t time_bytes;
-    const uint8_t *times;   /* Of the transitions, ascending. */
-    const uint8_t *type_of; /* For each transition, the number of its type. */
+    const uint8_t *times;   /* Transition times, in ascending order. */
+    const uint8_t *type_of; /* For each transition, its index in @types. */
     const uint8_t *types;
     bool has_rule;
-    struct zone_rule rule; /* From the last transition on. */
+    struct zone_rule rule; /* Applies from the last transition on. */
 };
 
-/* Open the zone @name, such as Europe/Berlin in any case, in @directory. UTC and offsets (+05:30,
- * UTC-8) need no file. STATUS_NOT_FOUND: there is no such zone, or its file cannot be read or is
- * damaged. */
+/* Open the zone @name, such as Europe/Berlin (case-insensitive), in @directory. UTC and offsets
+ * (+05:30, UTC-8) need no file. Returns STATUS_NOT_FOUND if there is no such zone, or if its file
+ * is unreadable or damaged. */
 MUST_USE enum status zone_open(const char *directory, struct slice name, struct zone *zone);
 
-/* The same from the bytes of a file, which stay where they are while @zone is used. Leap seconds
- * are ignored. False: they are not a time zone. */
+/* Parse the contents of a TZif file. @bytes must stay valid while @zone is in use. Leap seconds
+ * are ignored. Returns false if the data is malformed. */
 bool zone_parse(struct slice bytes, struct zone *zone);
 
 /* Seconds that local time is ahead of UTC at @time_s. */
