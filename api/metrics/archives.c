@@ -20,7 +20,7 @@ uint64_t archives_lag_ms(struct node *node, const struct node_status *cluster)
     return lag_ms;
 }
 
-/* A shared repository of any member, or NULL. */
+/* Return the first shared repository that any member reports, or NULL. */
 static const struct shared_target *find_shared(const struct node_status *cluster)
 {
     for (unsigned i = 0; i < cluster->n_members; i++) {

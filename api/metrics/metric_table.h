@@ -1,11 +1,10 @@
-/* All metrics in one table, from which both /metrics and docs/metrics.md are written. Any thread.
- */
+/* The table of all metrics, from which /metrics and docs/metrics.md are generated. Any thread. */
 #ifndef HOLDFAST_API_METRIC_TABLE_H
 #define HOLDFAST_API_METRIC_TABLE_H
 
 #include "api/metrics/metric_values.h"
 
-/* The C type of a value. METRIC_LINES is a buffer with complete samples. */
+/* The C type of a metric's value. METRIC_LINES is a buffer of preformatted sample lines. */
 enum metric_form {
     METRIC_U64,
     METRIC_I64,
@@ -16,16 +15,16 @@ enum metric_form {
 };
 
 struct metric {
-    const char *name; /* NULL: the row begins a section of the page. */
+    const char *name; /* NULL in a row that starts a section of docs/metrics.md. */
     const char *type;
     enum metric_source source;
     enum metric_form form;
-    size_t offset;       /* In struct metric_values: of the value of the first series. */
-    size_t count_offset; /* Of a summary, whose value is its sum in nanoseconds. */
-    unsigned divisor;    /* 0: none. */
+    size_t offset;       /* Offset of the first series' value in struct metric_values. */
+    size_t count_offset; /* For a summary: offset of its count. @offset is then its sum, in ns. */
+    unsigned divisor;    /* The value is divided by this, unless it is 0. */
     int decimals;
-    const char *labels;       /* Their names, separated by ", ". */
-    const char *const *words; /* The values of the only label, for an array. Ends with NULL. */
+    const char *labels;       /* The label names, separated by ", ". */
+    const char *const *words; /* For an array: the label value of each element, then NULL. */
     const char *help;
     const char *section;
 };
@@ -33,7 +32,7 @@ struct metric {
 extern const struct metric metric_table[];
 extern const size_t metric_table_rows;
 
-/* metric_text.c: append the metrics whose sources @values has, in the Prometheus text format. */
+/* Append the metrics whose source is set in values->has, in Prometheus format (metric_text.c). */
 void metric_table_write(const struct metric_values *values, struct buffer *text);
 
 #endif

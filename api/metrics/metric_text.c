@@ -1,7 +1,7 @@
-/* Writing the table of metrics: see metric_table.h. */
+/* Renders the table of metrics in the Prometheus text format; see metric_table.h. */
 #include "api/metrics/metric_table.h"
 
-/* The rest of a line, after the name and the labels. */
+/* Append a sample's value and the newline. The caller has written the name and the labels. */
 static void write_value(const struct metric *metric, const void *value, struct buffer *text)
 {
     unsigned divisor = metric->divisor == 0 ? 1 : metric->divisor;
@@ -32,7 +32,7 @@ static const char *role_label(const struct node_member *member)
     return role == NODE_ROLE_VOTER ? "voter" : role == NODE_ROLE_STANDBY ? "standby" : "spare";
 }
 
-/* Names hold letters, digits, dots and dashes only, so no label needs escapes. */
+/* Member names contain only letters, digits and "-_.", so the labels need no escaping. */
 static void write_member(const struct metric *metric, const struct node_member *member,
                          const void *value, struct buffer *text)
 {

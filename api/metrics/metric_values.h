@@ -1,4 +1,4 @@
-/* The values of one scrape. Any thread. */
+/* The metric values collected for one Prometheus scrape. Any thread. */
 #ifndef HOLDFAST_API_METRIC_VALUES_H
 #define HOLDFAST_API_METRIC_VALUES_H
 
@@ -9,7 +9,7 @@
 #include "storage/machine/totals.h"
 #include "storage/snapshot/image_spool.h"
 
-/* A metric is omitted if the node lacks its source. */
+/* The component that a metric comes from. The metric is omitted if this node lacks it. */
 enum metric_source {
     METRIC_SERVER,
     METRIC_CERTIFICATE,
@@ -33,7 +33,7 @@ struct metric_archive {
 
 struct metric_values {
     bool has[METRIC_SOURCES];
-    /* Of the HTTP server: */
+    /* Set by the HTTP server: */
     struct buffer requests, durations, build_info;
     uint64_t connections, connections_limit, connections_total, streams;
     uint64_t bytes_received, bytes_sent, failing_issuers, started_ms;
@@ -53,10 +53,10 @@ struct metric_values {
     size_t n_archives;
     struct mirror_status mirror;
     bool is_mirror_active, is_mirror_failing;
-    uint64_t mirror_rows[4]; /* Sessions, events, items and tasks. */
+    uint64_t mirror_rows[4]; /* Row counts of sessions, events, items and tasks. */
 };
 
-/* @node and @store may be NULL. */
+/* Fill @values from the process, @node and @store. @node and @store may be NULL. */
 void metric_values_read(struct node *node, struct store *store, struct metric_values *values);
 
 #endif
