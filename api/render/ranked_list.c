@@ -31,7 +31,7 @@ static enum status read_ranked(struct input *input, void *data)
         return status;
     }
     ranked->query.limit = (unsigned)limit;
-    (void)input_parameter(input, "sort", &sort); /* Without it, no word fits. */
+    (void)input_parameter(input, "sort", &sort); /* A missing sort is rejected below. */
     for (size_t i = 0; i < sizeof list->sorts / sizeof list->sorts[0]; i++) {
         if (slice_equals_string(sort, list->sorts[i].word)) {
             ranked->kind = list->sorts[i].kind;

@@ -27,7 +27,7 @@ void render_import(struct buffer *text, const struct import_row *row)
     buffer_append_byte(text, '}');
 }
 
-/* The text of the refusal is a sentence that begins with the field. */
+/* Add "field" and "line" to a problem document. The field is the first word of the error text. */
 static void render_place(const struct operation_result *operation, struct response *response)
 {
     struct slice text = operation->text;

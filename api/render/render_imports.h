@@ -1,4 +1,4 @@
-/* An import as JSON, and the refusals of its operations. Any api thread. */
+/* Renders an import, and the errors of import operations, as JSON. Any api thread. */
 #ifndef HOLDFAST_API_RENDER_IMPORTS_H
 #define HOLDFAST_API_RENDER_IMPORTS_H
 
@@ -8,8 +8,8 @@
 
 void render_import(struct buffer *text, const struct import_row *row);
 
-/* The whole problem document. False, and nothing is rendered, if the outcome of @operation is not
- * one that only imports have. */
+/* Render the complete problem document for a failed @operation. Returns false, and renders
+ * nothing, if its outcome is not related to imports. */
 bool render_import_refusal(const struct operation_result *operation, struct response *response);
 
 #endif

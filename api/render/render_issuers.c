@@ -3,7 +3,7 @@
 #include "api/render/render.h"
 #include "api/render/render_tokens.h"
 
-/* One is a string, and several are an array, as in "aud". */
+/* As in a JWT's "aud" claim, one audience is rendered as a string, and several as an array. */
 static void render_audience(struct buffer *text, struct slice audiences)
 {
     bool is_list = memchr(audiences.data, ISSUER_AUDIENCE_SEPARATOR, audiences.size) != NULL;
@@ -24,7 +24,7 @@ void render_issuer(struct buffer *text, const struct issuer_row *row)
     render_audience(text, row->audience);
     render_member_text_or_null(text, ",\"subject\":", row->subject);
     buffer_append_string(text, ",\"keys\":");
-    buffer_append_slice(text, row->keys); /* It is JSON. */
+    buffer_append_slice(text, row->keys); /* The keys are stored as JSON. */
     buffer_append_string(text, ",\"rights\":");
     render_rights(text, row->rights);
     buffer_append_string(text, ",\"origins\":");

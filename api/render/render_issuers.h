@@ -1,4 +1,4 @@
-/* An issuer as JSON text; see render.h. */
+/* Renders an issuer as JSON; see render.h. */
 #ifndef HOLDFAST_API_RENDER_ISSUERS_H
 #define HOLDFAST_API_RENDER_ISSUERS_H
 

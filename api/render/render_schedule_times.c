@@ -4,7 +4,8 @@
 #include "base/core/limits.h"
 #include "base/os/cron.h"
 
-/* As cron_next(). The row has no time while it is paused, or until the leader has found it. */
+/* Get the schedule's next run time, with the statuses of cron_next(). It is computed here if the
+ * row has none, which is the case while it is paused or until the leader has stored one. */
 static enum status find_next(const struct schedule_row *row, uint64_t now_ms, uint64_t *next_ms)
 {
     struct cron cron;

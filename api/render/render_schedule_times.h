@@ -1,4 +1,4 @@
-/* The members of a schedule's row that are computed from its cron expression. */
+/* Renders the JSON members of a schedule that are derived from its cron expression. */
 #ifndef HOLDFAST_API_RENDER_SCHEDULE_TIMES_H
 #define HOLDFAST_API_RENDER_SCHEDULE_TIMES_H
 

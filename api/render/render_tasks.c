@@ -138,7 +138,7 @@ static void render_field(struct buffer *text, const struct task_field *field, co
     }
 }
 
-/* Without its end. */
+/* Append the task's JSON object without its closing brace. */
 static void begin_task(struct buffer *text, const struct task_row *row, unsigned level)
 {
     buffer_append_byte(text, '{');
@@ -209,7 +209,7 @@ static void render_scheduled_task(struct buffer *text, const struct new_task *ta
     for (const struct task_field *field = task_fields; field->name != NULL; field++) {
         const void *value = (const uint8_t *)task + field->offset;
 
-        /* Without unset fields of later levels, older nodes accept the object in a PUT. */
+        /* Omit unset fields of later feature levels, so older nodes accept the object in a PUT. */
         if ((field->flags & TASK_IN_SCHEDULE) != 0 &&
             (field->level == 0 || task_field_is_set(field, value))) {
             render_field(text, field, value);

@@ -1,4 +1,4 @@
-/* A token as JSON text; see render.h. */
+/* Renders a token as JSON; see render.h. */
 #ifndef HOLDFAST_API_RENDER_TOKENS_H
 #define HOLDFAST_API_RENDER_TOKENS_H
 
@@ -6,7 +6,7 @@
 
 void render_token(struct buffer *text, const struct token_row *row);
 
-/* Rights, or other words with blanks between them, as a JSON list: ["write:shop","monitor"]. */
+/* Render space-separated words, such as rights, as a JSON array: ["write:shop","monitor"]. */
 void render_rights(struct buffer *text, struct slice rights);
 
 #endif

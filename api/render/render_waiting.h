@@ -1,26 +1,26 @@
-/* What is computed about tasks, agents and instances when they are read, as JSON text.
- * Members above the feature level are left out, so clients can tell which requests are accepted. */
+/* Renders tasks, agents and instances as JSON, with the members that are computed at read time.
+ * Members above the feature level are omitted, so clients can tell which requests are accepted. */
 #ifndef HOLDFAST_API_RENDER_WAITING_H
 #define HOLDFAST_API_RENDER_WAITING_H
 
 #include "storage/tasks/look.h"
 #include "storage/tasks/summary.h"
 
-/* One namespace at one moment. */
+/* The context of a read: the view, the namespace and the current time. */
 struct render_scene {
     struct view *view;
     uint64_t namespace_id;
     uint64_t now_ms;
 };
 
-/* As render_task(), with "waiting" if it is queued. */
+/* Like render_task(), but adds "waiting" if the task is queued. */
 MUST_USE enum status render_read_task(struct buffer *text, const struct render_scene *scene,
                                       const struct task_row *row, const struct task_values *values);
-/* As render_agent(), with exact counts and "oldest_wait_ms". */
+/* Like render_agent(), but with exact counts and "oldest_wait_ms". */
 MUST_USE enum status render_read_agent(struct buffer *text, const struct render_scene *scene,
                                        const struct agent_row *row,
                                        const struct agent_counts *counts);
-/* As render_instance(), with "running". */
+/* Like render_instance(), but adds "running", the number of tasks that the instance holds. */
 MUST_USE enum status render_read_instance(struct buffer *text, const struct render_scene *scene,
                                           const struct instance_row *row);
 
