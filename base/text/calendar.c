@@ -3,8 +3,8 @@
 #include "base/text/calendar.h"
 
 #define ERA_DAYS         146097
-#define DAYS_BEFORE_1970 719468 /* From 0000-03-01. */
-#define THURSDAY         4      /* 1970-01-01. */
+#define DAYS_BEFORE_1970 719468 /* Days from 0000-03-01 to 1970-01-01. */
+#define THURSDAY         4      /* Weekday of 1970-01-01. */
 
 static int64_t divide_down(int64_t number, int64_t divisor)
 {

@@ -1,5 +1,5 @@
-/* The Gregorian calendar, without leap seconds. Pure: gmtime_r() is not, as it applies the leap
- * seconds of the time zone in TZ. */
+/* The Gregorian calendar, without leap seconds. Unlike gmtime_r(), which applies the leap
+ * seconds of the time zone in TZ, these functions are pure. */
 #ifndef HOLDFAST_BASE_CALENDAR_H
 #define HOLDFAST_BASE_CALENDAR_H
 
@@ -17,10 +17,10 @@ struct calendar_time {
     unsigned second;
 };
 
-/* The parts of @time_s, in seconds since 1970-01-01T00:00:00, which may be negative. */
+/* Split @time_s (seconds since 1970-01-01T00:00:00, possibly negative) into date and time. */
 struct calendar_time calendar_split(int64_t time_s);
 
-/* When a month begins, in the same seconds. @month 13 is January of the next year. */
+/* The start of a month, in seconds since 1970. @month 13 is January of the next year. */
 int64_t calendar_month_start(int64_t year, unsigned month);
 
 #endif

@@ -1,4 +1,4 @@
-/* Which form an expression has, and which word is which field:
+/* Detects the dialect of a cron expression, and assigns its words to fields:
  *
  *   five words    minute hour day month weekday                crontab, Kubernetes, Jenkins
  *   six words     second minute hour day month weekday         Spring, node-cron, Quartz
@@ -44,7 +44,8 @@ static bool is_unrestricted(struct slice word)
     return word.data[0] == '*' || word.data[0] == '?' || word.data[0] == '/';
 }
 
-/* EventBridge requires "?" in one of the two days, which stand elsewhere if seconds come first. */
+/* Detect the six-word form of EventBridge, which requires "?" as the day or the weekday. If
+ * seconds came first, those positions would be the hour and the month. */
 static bool ends_with_year(const struct slice words[6])
 {
     struct slice last = words[5];
@@ -54,8 +55,8 @@ static bool ends_with_year(const struct slice words[6])
            (cron_take_digits(&last, &number) && number >= 1000);
 }
 
-/* Quartz and EventBridge count from Sunday as 1, and always have a "?". Spring counts as crontab
- * does, may have a "?", and never has a year. */
+/* Quartz and EventBridge number Sunday as 1, and always have a "?". Spring numbers it as 0, like
+ * crontab; it may have a "?", but never a year. */
 static enum cron_numbering numbering_of(const struct slice words[CRON_FIELDS], size_t n_words,
                                         bool has_year)
 {
@@ -128,7 +129,7 @@ static enum status parse_fields(struct cron_parser *parser, struct slice text)
     return status;
 }
 
-/* --- The whole --- */
+/* --- Whole expressions --- */
 
 static enum status parse_shorthand(struct cron_parser *parser, struct slice word, struct slice rest)
 {
@@ -165,7 +166,7 @@ static enum status parse_shorthand(struct cron_parser *parser, struct slice word
                      (int)word.size, (const char *)word.data);
 }
 
-/* EventBridge writes "cron(...)" and "rate(...)". */
+/* Strip EventBridge's "cron(...)" or "rate(...)" around @text. Returns false if it is absent. */
 static bool unwrap(struct slice *text, const char *opening)
 {
     if (text->size == 0 || text->data[text->size - 1] != ')' || !cron_take(text, opening)) {
@@ -215,7 +216,7 @@ void cron_find_warnings(struct slice text, struct buffer *lines)
     struct cron cron;
     struct cron_parser parser = {.cron = &cron, .name = slice_of_string(""), .warnings = lines};
 
-    (void)parse(&parser, text); /* It is valid. */
+    (void)parse(&parser, text); /* The caller has validated @text. */
 }
 
 bool cron_take_zone(struct slice *text, struct slice *zone)

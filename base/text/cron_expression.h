@@ -1,6 +1,7 @@
-/* Cron expressions: five fields as in crontab(5), the additions of Quartz, Spring, EventBridge and
- * Jenkins, and intervals such as "@every 90s". What these programs read in different ways is
- * refused. base/os/cron.h finds the times. Pure. */
+/* Parser for cron expressions: the five fields of crontab(5), the extensions of Quartz, Spring,
+ * EventBridge and Jenkins, and intervals such as "@every 90s". Expressions that these programs
+ * interpret differently are rejected. base/os/cron.h computes the matching times. Pure
+ * functions. */
 #ifndef HOLDFAST_BASE_CRON_EXPRESSION_H
 #define HOLDFAST_BASE_CRON_EXPRESSION_H
 
@@ -19,7 +20,7 @@
 #define CRON_NTH_BIT(weekday, nth) (UINT64_C(1) << ((weekday)*8 + (nth)))
 
 struct cron {
-    uint64_t every_ms; /* 0: by the fields, each a set of bits. */
+    uint64_t every_ms; /* Interval of "@every"; if 0, the bit sets below apply instead. */
     uint64_t seconds;
     uint64_t minutes;
     uint32_t hours;
@@ -28,17 +29,18 @@ struct cron {
     uint32_t workdays_near;   /* "15W" is bit 15, and "LW" bit 0. */
     uint32_t months;
     uint32_t weekdays;              /* Bit 0 is Sunday. */
-    uint64_t nth_weekdays;          /* "mon#1" and "friL". */
+    uint64_t nth_weekdays;          /* Bits from CRON_NTH_BIT(), for "mon#1" and "friL". */
     uint64_t years[CRON_SET_WORDS]; /* Bit 0 is CRON_FIRST_YEAR. */
     bool has_years;
-    bool has_days; /* Not "*": then one of the two has to fit, if both are given. */
+    /* The day field is restricted. If has_weekdays is also set, either field may match. */
+    bool has_days;
     bool has_weekdays;
-    bool is_hourly;   /* The hours begin with "*". */
-    bool is_extended; /* Programs before FEATURE_LEVEL_EXTENDED_CRON cannot read it. */
+    bool is_hourly;   /* The hour field begins with "*", "?" or "/". */
+    bool is_extended; /* Uses syntax that requires FEATURE_LEVEL_EXTENDED_CRON. */
 };
 
-/* @name, of the schedule, decides which value "H" stands for. STATUS_INVALID: @error says what is
- * wrong. */
+/* Parse @text into @cron. A hash of the schedule's @name determines the values of "H". Returns
+ * STATUS_INVALID, with the reason in @error, if the expression is malformed. */
 MUST_USE enum status cron_parse(struct slice text, struct slice name, struct cron *cron,
                                 struct error *error);
 

@@ -1,4 +1,4 @@
-/* One field of a cron expression: a list of values, ranges and steps, and of the days that depend
+/* Parses one field of a cron expression: a list of values, ranges, steps, and days that depend
  * on the month (L, W and #). */
 #include <stdarg.h>
 #include <stdio.h>
@@ -20,9 +20,9 @@ static const struct field {
     const char *name;
     unsigned least;
     unsigned most;
-    unsigned cycle;           /* After so many values it begins again; 0: never. */
-    const char *period;       /* That one cycle takes. */
-    const char *const *names; /* Of the values from @least on; or NULL. */
+    unsigned cycle;           /* Number of values before it wraps around; 0 if it never does. */
+    const char *period;       /* Name of one full cycle, for warnings. */
+    const char *const *names; /* Names of the values, starting at @least; may be NULL. */
 } fields[CRON_FIELDS] = {
     [CRON_SECOND] = {"second", 0, 59, 60, "minute", NULL},
     [CRON_MINUTE] = {"minute", 0, 59, 60, "hour", NULL},
@@ -33,18 +33,18 @@ static const struct field {
     [CRON_YEAR] = {"year", CRON_FIRST_YEAR, CRON_LAST_YEAR, 0, NULL, NULL},
 };
 
-/* What stands between two commas. */
+/* One comma-separated element of a field. */
 struct item {
     struct cron_parser *parser;
     enum cron_field kind;
     const struct field *field;
     struct slice whole;
-    struct slice rest; /* What is not read yet. */
+    struct slice rest; /* The part that is not parsed yet. */
 };
 
 struct range {
     unsigned first;
-    unsigned last; /* Beyond the field's most, if the range wraps around. */
+    unsigned last; /* May exceed the field's maximum if the range wraps around. */
     unsigned step;
     bool is_hashed;
 };
@@ -56,14 +56,14 @@ __attribute__((format(printf, 2, 3))) static enum status refuse(const struct ite
     va_list arguments;
 
     va_start(arguments, format);
-    (void)vsnprintf(cause, sizeof cause, format, arguments); /* Ours are short. */
+    (void)vsnprintf(cause, sizeof cause, format, arguments); /* Our messages are never truncated. */
     va_end(arguments);
     return error_set(item->parser->error, STATUS_INVALID, "the %s \"%.*s\" in cron: %s",
                      item->field->name, (int)item->whole.size, (const char *)item->whole.data,
                      cause);
 }
 
-/* Take @text, which only extended expressions have. */
+/* Consume @text if it comes next, and mark the expression as using extended syntax. */
 static bool take_extended(struct item *item, const char *text)
 {
     if (!cron_take(&item->rest, text)) {
@@ -75,7 +75,7 @@ static bool take_extended(struct item *item, const char *text)
 
 /* --- Values --- */
 
-/* Three letters of a name, or more. */
+/* Look up a month or weekday name, which may be abbreviated to three or more letters. */
 static bool find_name(const struct field *field, struct slice word, unsigned *value)
 {
     for (unsigned i = 0; field->names != NULL && field->names[i] != NULL && word.size >= 3; i++) {
@@ -93,7 +93,7 @@ static enum status take_name(struct item *item, unsigned *value)
     struct slice word = cron_take_letters(&rest);
 
     if (item->kind == CRON_WEEKDAY && word.size > 3 && (word.data[word.size - 1] | 0x20) == 'l') {
-        word.size--; /* As in "friL". No name ends so. */
+        word.size--; /* Leave the "L" of "friL"; no weekday name ends in "l". */
     }
     if (find_name(item->field, word, value)) {
         item->rest = slice_from(item->rest, word.size);
@@ -138,7 +138,7 @@ static enum status take_value(struct item *item, unsigned *value)
 
 /* --- Days that depend on the month --- */
 
-/* What follows "L": nothing, "W" or "-3". */
+/* Parse the text after "L": nothing, "W", or an offset such as "-3". */
 static enum status take_end_of_month(struct item *item)
 {
     unsigned days = 0;
@@ -154,7 +154,7 @@ static enum status take_end_of_month(struct item *item)
     return STATUS_OK;
 }
 
-/* What follows "#": 1 to 5, or "L". */
+/* Parse the text after "#": 1 to 5, or "L". */
 static enum status take_nth(struct item *item, unsigned weekday)
 {
     unsigned nth = 0;
@@ -167,7 +167,7 @@ static enum status take_nth(struct item *item, unsigned weekday)
     return STATUS_OK;
 }
 
-/* STATUS_NOT_FOUND: @value is not followed by "W", "L" or "#". */
+/* Returns STATUS_NOT_FOUND if @value is not followed by a "W", "L" or "#" that its field allows. */
 static enum status take_suffix(struct item *item, unsigned value)
 {
     if (item->kind == CRON_DAY && take_extended(item, "W")) {
@@ -186,7 +186,7 @@ static enum status take_suffix(struct item *item, unsigned value)
 
 /* --- Ranges --- */
 
-/* What follows "-". */
+/* Parse the end of a range, after the "-". */
 static enum status take_last(struct item *item, struct range *range)
 {
     enum status status = take_value(item, &range->last);
@@ -202,7 +202,7 @@ static enum status take_last(struct item *item, struct range *range)
     return STATUS_OK;
 }
 
-/* What follows "H": nothing, or "(0-7)". */
+/* Parse the text after "H": nothing, or a range such as "(0-7)". */
 static enum status take_hashed(struct item *item, struct range *range)
 {
     enum status status;
@@ -255,7 +255,7 @@ static void warn_of_step(const struct item *item, const struct range *range)
     }
 }
 
-/* Take the step, if there is one, and add the values of @range to @set. */
+/* Parse the optional step, and add the values of @range to @set. */
 static enum status add_range(struct item *item, struct range range, uint64_t set[CRON_SET_WORDS])
 {
     const struct field *field = item->field;
@@ -288,7 +288,7 @@ static bool has_step(const struct item *item)
     return slice_starts_with(item->rest, slice_of_string("/"));
 }
 
-/* "5", "1-5", or "5" before a step, which means from 5 on. */
+/* Parse an item that starts with a value: "5", "1-5", or "5/10" (from 5 to the maximum). */
 static enum status take_from_value(struct item *item, struct range range,
                                    uint64_t set[CRON_SET_WORDS])
 {
@@ -337,7 +337,7 @@ static enum status take_item(struct item *item, uint64_t set[CRON_SET_WORDS])
     return take_from_value(item, range, set);
 }
 
-/* --- The field --- */
+/* --- Whole fields --- */
 
 static void store(struct cron *cron, enum cron_field kind, const uint64_t set[CRON_SET_WORDS])
 {

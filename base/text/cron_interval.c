@@ -1,4 +1,4 @@
-/* The time after "@every" or in "rate()": "90s", "1h30m", "1.5h", "5 minutes". */
+/* Parses the interval after "@every" or in "rate()": "90s", "1h30m", "1.5h", "5 minutes". */
 #include "base/text/cron_parser.h"
 
 #define SECOND_MS UINT64_C(1000)
@@ -7,7 +7,7 @@
 #define DAY_MS    (24 * HOUR_MS)
 #define MAX_MS    (366 * DAY_MS)
 
-/* 0: @word is not a unit. "M" is none, as it often means months. */
+/* Returns 0 if @word is not a unit. "M" is rejected, because it often means months. */
 static uint64_t unit_ms(struct slice word)
 {
     static const struct {
@@ -39,7 +39,7 @@ static void skip_blanks(struct cron_parser *parser, struct slice *text)
     }
 }
 
-/* The digits after a decimal point, if there is one, as @numerator / @denominator. */
+/* Parse an optional decimal fraction as @numerator / @denominator. */
 static void take_fraction(struct cron_parser *parser, struct slice *text, unsigned *numerator,
                           uint64_t *denominator)
 {
@@ -52,13 +52,13 @@ static void take_fraction(struct cron_parser *parser, struct slice *text, unsign
     }
     parser->cron->is_extended = true;
     size = text->size;
-    (void)cron_take_digits(text, numerator); /* "1." is 1. */
+    (void)cron_take_digits(text, numerator); /* The digits are optional: "1." means 1. */
     for (; size > text->size; size--) {
         *denominator *= 10;
     }
 }
 
-/* "1h30" has always been accepted as an hour. */
+/* For compatibility, a trailing number without a unit is ignored: "1h30" means one hour. */
 static enum status end_without_unit(struct cron_parser *parser, struct slice rest, unsigned number)
 {
     if (rest.size > 0 || parser->cron->every_ms == 0 || parser->cron->is_extended) {
@@ -74,7 +74,7 @@ static enum status end_without_unit(struct cron_parser *parser, struct slice res
     return STATUS_OK;
 }
 
-/* One number with its unit. */
+/* Parse one number with its unit, and add it to the interval. */
 static enum status take_part(struct cron_parser *parser, struct slice *text)
 {
     struct slice unit;

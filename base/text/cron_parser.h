@@ -1,4 +1,4 @@
-/* What cron_expression.c, cron_field.c and cron_interval.c share. */
+/* Private declarations shared by cron_expression.c, cron_field.c and cron_interval.c. */
 #ifndef HOLDFAST_BASE_CRON_PARSER_H
 #define HOLDFAST_BASE_CRON_PARSER_H
 
@@ -17,7 +17,7 @@ enum cron_field {
     CRON_FIELDS
 };
 
-/* What a number in the day of the week means. */
+/* How numbers in the day-of-week field are interpreted. */
 enum cron_numbering { CRON_SUNDAY_IS_0, CRON_SUNDAY_IS_1, CRON_SUNDAY_IS_UNCLEAR };
 
 struct cron_parser {
@@ -25,18 +25,18 @@ struct cron_parser {
     struct slice name;
     enum cron_numbering numbering;
     bool has_weekday_number;
-    struct buffer *warnings; /* Or NULL. */
-    struct error *error;     /* Or NULL. */
+    struct buffer *warnings; /* May be NULL. */
+    struct error *error;     /* May be NULL. */
 };
 
-/* Both fill in their part of parser->cron. STATUS_INVALID. */
+/* Parse @text into its part of parser->cron. Both return STATUS_INVALID if it is malformed. */
 MUST_USE enum status cron_parse_field(struct cron_parser *parser, enum cron_field kind,
                                       struct slice text);
 MUST_USE enum status cron_parse_interval(struct cron_parser *parser, struct slice text);
 
-/* Each of the functions below that takes something removes it from the start of @text. */
+/* The cron_take*() functions below advance @text past the input that they consume. */
 
-/* At most nine. */
+/* Parse up to nine digits. Returns false if there are none. */
 static inline bool cron_take_digits(struct slice *text, unsigned *number)
 {
     size_t size = 0;
@@ -61,7 +61,7 @@ static inline struct slice cron_take_letters(struct slice *text)
     return letters;
 }
 
-/* In any case. */
+/* Consume the prefix @start, ignoring case. Returns false if @text does not begin with it. */
 static inline bool cron_take(struct slice *text, const char *start)
 {
     size_t size = strlen(start);

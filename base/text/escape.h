@@ -1,5 +1,5 @@
-/* Any bytes as the inside of a JSON string that is safe to show on a terminal. Pure, and allowed in
- * a signal handler. */
+/* Escapes arbitrary bytes for a JSON string that is also safe to print on a terminal. Pure and
+ * async-signal-safe. */
 #ifndef HOLDFAST_BASE_ESCAPE_H
 #define HOLDFAST_BASE_ESCAPE_H
 
@@ -7,8 +7,8 @@
 
 #define ESCAPE_BYTES 6U
 
-/* Take one character from *@text, which is not empty, write it to @escaped, and return its size
- * there. A byte that is not UTF-8 becomes U+FFFD. */
+/* Consume one character of *@text, which must not be empty. Write its escaped form to @escaped,
+ * and return that form's size. A byte that is not valid UTF-8 becomes U+FFFD. */
 size_t escape_next(struct slice *text, char escaped[ESCAPE_BYTES]);
 
 #endif

@@ -9,8 +9,8 @@ static bool is_short(const char *word)
     return word[0] == '-' && word[1] != '-' && word[1] != '\0';
 }
 
-/* getopt_long() stays at a word of several letters, like "-name", until it has seen them all, and
- * is behind any other that it has looked at. */
+/* Find the argument that getopt_long() rejected. Usually optind is already past it, but it stays
+ * on a cluster of short options, like "-name", until the last letter has been processed. */
 static const char *find_word(int argc, char **argv)
 {
     const char *last = argv[optind - 1];

@@ -1,4 +1,4 @@
-/* What getopt_long() does not understand, in words. */
+/* Error messages for command lines that getopt_long() rejects or misreads. */
 #ifndef HOLDFAST_BASE_FLAGS_H
 #define HOLDFAST_BASE_FLAGS_H
 
@@ -6,13 +6,13 @@
 
 #include "base/core/error.h"
 
-/* After getopt_long() gave @found, which is '?' or ':': STATUS_INVALID, with the word of @argv that
- * is wrong, and what may be meant. @known: its table. */
+/* Call this when getopt_long() returns '?' or ':' (@found) for the option table @known. Returns
+ * STATUS_INVALID; @error names the bad argument and may suggest a correction. */
 enum status flags_refuse(int found, int argc, char **argv, const struct option *known,
                          struct error *error);
 
-/* After getopt_long() gave a flag: STATUS_INVALID if it took the next flag for its value, or
- * "-name" for -n with the value "ame". */
+/* Call this when getopt_long() has accepted a flag. Returns STATUS_INVALID if it consumed the
+ * next flag as the value, or read "-name" as -n with the value "ame". */
 enum status flags_check_value(char **argv, const struct option *known, struct error *error);
 
 #endif

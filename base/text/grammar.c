@@ -13,7 +13,7 @@ static bool is_letter_or_digit(uint8_t c)
     return is_lower_or_digit(c) || (c >= 'A' && c <= 'Z');
 }
 
-/* 1 to @limit letters, digits and @others. */
+/* True if @text has 1 to @limit characters, each a letter, a digit or one of @others. */
 static bool is_word(struct slice text, size_t limit, const char *others)
 {
     for (size_t i = 0; i < text.size; i++) {
@@ -51,7 +51,7 @@ bool grammar_is_label(struct slice label)
         uint32_t c;
         size_t size = utf8_decode(label, &c);
 
-        if (size == 0 || c < 0x20 || (c >= 0x7f && c <= 0x9f)) { /* C0, DEL and C1. */
+        if (size == 0 || c < 0x20 || (c >= 0x7f && c <= 0x9f)) { /* Control characters. */
             return false;
         }
         label = slice_from(label, size);

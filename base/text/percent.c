@@ -2,7 +2,7 @@
 
 #include "base/text/hex.h"
 
-/* Not isalnum(): that depends on the locale. */
+/* Avoid isalnum(), which depends on the locale. */
 static bool is_plain(uint8_t c, const char *plain)
 {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||

@@ -4,13 +4,14 @@
 
 #include "base/core/buffer.h"
 
-#define PERCENT_UNRESERVED "-._~" /* Beside letters and digits (section 2.3). */
+#define PERCENT_UNRESERVED "-._~" /* Unreserved besides letters and digits (section 2.3). */
 
 /* Append @text to @encoded; ASCII letters, digits and @plain stay as they are. */
 void percent_encode(struct slice text, const char *plain, struct buffer *encoded);
 
-/* Append what @text stands for to @decoded: no more bytes than @text has. With @plus_is_blank also
- * "+" stands for a blank, as in queries. False: an escape is not valid. */
+/* Append the decoded @text to @decoded, which grows by at most @text.size bytes. If
+ * @plus_is_blank, "+" decodes to a space, as in query strings. Returns false for an invalid
+ * escape. */
 bool percent_decode(struct slice text, bool plus_is_blank, struct buffer *decoded);
 
 #endif

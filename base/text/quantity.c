@@ -12,7 +12,7 @@
 
 #define BLANKS " \t\r\n"
 
-/* The smallest double that no uint64_t holds. */
+/* 2^64, the smallest double that is too large for a uint64_t. */
 #define TOO_LARGE 18446744073709551616.0
 
 struct unit {
@@ -20,7 +20,8 @@ struct unit {
     uint64_t factor;
 };
 
-/* Longer names may end with "s". The first of a factor is the one that is written. */
+/* Names longer than one letter also match with a plural "s". Of the names with the same factor,
+ * the first is used for formatting. */
 static const struct unit times[] = {
     {"d", QUANTITY_DAY},
     {"day", QUANTITY_DAY},
@@ -45,7 +46,7 @@ static const struct unit sizes[] = {
     {"M", 1ull << 20}, {"K", 1ull << 10}, {"", 1},
 };
 
-/* @size bytes of @text are @name, or its plural. */
+/* True if the first @size bytes of @text are @name or its plural, ignoring case. */
 static bool is_named(const char *name, const char *text, size_t size)
 {
     size_t length = strlen(name);
@@ -65,7 +66,7 @@ static const struct unit *find_time(const char *text, size_t size)
     return NULL;
 }
 
-/* "M", "MB", "MiB", and "Mi" as in Kubernetes. */
+/* Look up a size unit. "M", "MB", "MiB" and Kubernetes' "Mi" are equivalent. */
 static const struct unit *find_size(const char *text, size_t size)
 {
     if (size > 0 && tolower((unsigned char)text[size - 1]) == 'b') {
@@ -80,19 +81,19 @@ static const struct unit *find_size(const char *text, size_t size)
     return NULL;
 }
 
-/* What strtod() takes beside decimal numbers, as "inf", and signs, does not begin with a digit, but
- * "0x10" does. */
+/* Length of the decimal number at @text; 0 if there is none. Requiring a leading digit excludes
+ * the signs and "inf" that strtod() accepts; "0x10" needs its own check. */
 static size_t measure_number(const char *text)
 {
     char *end = (char *)text;
 
     if (isdigit((unsigned char)text[0]) && tolower((unsigned char)text[1]) != 'x') {
-        (void)strtod(text, &end); /* Its value is looked at once the unit is known. */
+        (void)strtod(text, &end); /* Only the length is needed here. */
     }
     return (size_t)(end - text);
 }
 
-/* The number that is @size bytes of @text, times @factor. What has only digits stays exact. */
+/* Multiply the number in the first @size bytes of @text by @factor. Plain integers stay exact. */
 static enum status multiply(const char *text, size_t size, uint64_t factor, uint64_t *product)
 {
     double value;
@@ -108,7 +109,7 @@ static enum status multiply(const char *text, size_t size, uint64_t factor, uint
         *product = count * factor;
         return STATUS_OK;
     }
-    value = strtod(text, NULL) * (double)factor + 0.5; /* Cut below: to the nearest. */
+    value = strtod(text, NULL) * (double)factor + 0.5; /* The cast below then rounds to nearest. */
     if (value >= TOO_LARGE) {
         return STATUS_TOO_LARGE;
     }
@@ -121,8 +122,8 @@ static const char *skip_blanks(const char *text)
     return text + strspn(text, BLANKS);
 }
 
-/* Take a number and its unit off the start of @text. @alone: the factor of a number that is the
- * whole text; 0: a unit is needed. */
+/* Parse a number and its unit, and advance @text past them. @alone is the factor for a final
+ * number without a unit, or 0 if a unit is required. */
 static enum status take_part(const char **text, uint64_t alone, uint64_t *ms)
 {
     size_t digits = measure_number(*text);
@@ -200,7 +201,7 @@ enum status quantity_parse_count(const char *text, uint64_t *count)
     status = multiply(text, digits, 1, count);
     if (status == STATUS_OK && strspn(text, "0123456789") < digits &&
         strtod(text, NULL) != (double)*count) {
-        return STATUS_INVALID; /* It has a fraction. */
+        return STATUS_INVALID; /* Not a whole number. */
     }
     return status;
 }
@@ -211,7 +212,7 @@ static char *format(const struct unit *units, size_t n, uint64_t value,
     for (size_t i = 0; i < n; i++) {
         if (value >= units[i].factor && value % units[i].factor == 0) {
             (void)snprintf(text, QUANTITY_TEXT_BYTES, "%" PRIu64 "%s", value / units[i].factor,
-                           units[i].name); /* Fits. */
+                           units[i].name); /* Cannot be truncated. */
             return text;
         }
     }

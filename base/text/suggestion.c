@@ -2,7 +2,7 @@
 
 #include <ctype.h>
 
-#define MAX_BYTES         63u /* Longer words are compared with nothing. */
+#define MAX_BYTES         63u /* Longer words get no suggestion. */
 #define BYTES_PER_MISTAKE 3u
 
 static int fold(uint8_t c)
@@ -15,12 +15,12 @@ static unsigned least(unsigned a, unsigned b)
     return a < b ? a : b;
 }
 
-/* How many letters have to be added, removed, changed or swapped with their neighbour (the optimal
- * string alignment distance). */
+/* Edit distance: the number of insertions, deletions, substitutions and swaps of adjacent
+ * letters (optimal string alignment). */
 static unsigned distance(struct slice a, struct slice b)
 {
     unsigned rows[3][MAX_BYTES + 1] = {{0}};
-    unsigned *before = rows[0]; /* The row above the last one. */
+    unsigned *before = rows[0]; /* Matrix row i - 2; @last is row i - 1. */
     unsigned *last = rows[1];
     unsigned *row = rows[2];
 

@@ -1,5 +1,5 @@
-/* "Did you mean": the known word that is closest to a mistyped one. Letter case does not matter,
- * nor whether there is "-" or "_". Pure. */
+/* Finds the known word closest to a mistyped one, for "did you mean" hints. Letter case is
+ * ignored, and "-" equals "_". Pure functions. */
 #ifndef HOLDFAST_BASE_SUGGESTION_H
 #define HOLDFAST_BASE_SUGGESTION_H
 
@@ -12,11 +12,11 @@ struct suggestion {
     unsigned distance;
 };
 
-/* @word is borrowed, as are the names of the next function. */
+/* @word and each candidate @name are borrowed, and must stay valid while @suggestion is in use. */
 void suggestion_start(struct suggestion *suggestion, struct slice word);
 void suggestion_consider(struct suggestion *suggestion, const char *name);
 
-/* The closest name, the first of equals; NULL if none is close. */
+/* The closest candidate, or the first one in a tie; NULL if none is close enough. */
 const char *suggestion_best(const struct suggestion *suggestion);
 
 #endif

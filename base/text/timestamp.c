@@ -9,7 +9,7 @@
 
 #include "base/text/calendar.h"
 
-/* The number that two digits at @text are, or -1. */
+/* The value of the two digits at @text; -1 if they are not both digits. */
 static int two_digits(const char *text)
 {
     return isdigit((unsigned char)text[0]) && isdigit((unsigned char)text[1])
@@ -17,8 +17,8 @@ static int two_digits(const char *text)
                : -1;
 }
 
-/* Nothing, or the name of a zone that only explains the offset before it: "[Europe/Berlin]" as in
- * RFC 9557, or " (Central European Time)" as JavaScript writes it. */
+/* True if @text is empty, or is only a zone name that annotates the offset: "[Europe/Berlin]" as
+ * in RFC 9557, or " (Central European Time)" as JavaScript writes it. */
 static bool is_end(const char *text)
 {
     size_t size = strlen(text);
@@ -27,8 +27,8 @@ static bool is_end(const char *text)
            (strncmp(text, " (", 2) == 0 && text[size - 1] == ')');
 }
 
-/* "Z", "+01:00", " +0100", " GMT" or " GMT+0100" to the end of @text: by how much local time is
- * ahead of UTC. */
+/* Parse the UTC offset that ends @text: "Z", "+01:00", " +0100", " GMT" or " GMT+0100".
+ * @offset_s is positive east of UTC. */
 static bool take_offset(const char *text, int *offset_s)
 {
     int sign;
@@ -72,7 +72,7 @@ static const char *take_fraction(const char *text, unsigned *ms)
     return text;
 }
 
-/* The date and the separator after it. Returns the rest of @text, or NULL. */
+/* Parse the date and the separator after it. Returns the rest of @text, or NULL on error. */
 static const char *take_date(const char *text, int64_t *midnight_s)
 {
     /* RFC 3339; JavaScript's toUTCString() and HTTP; JavaScript's toString(). */
@@ -85,7 +85,8 @@ static const char *take_date(const char *text, int64_t *midnight_s)
 
         if (rest != NULL && (rest[0] == 'T' || rest[0] == 't' || rest[0] == ' ')) {
             *midnight_s = timegm(&parts);
-            return parts.tm_mday == day ? rest + 1 : NULL; /* The 30th of February is in March. */
+            /* Reject dates such as February 30, which timegm() has moved into the next month. */
+            return parts.tm_mday == day ? rest + 1 : NULL;
         }
     }
     return NULL;
@@ -129,5 +130,5 @@ void timestamp_format(uint64_t ms, char text[TIMESTAMP_BYTES])
 
     (void)snprintf(text, TIMESTAMP_BYTES, "%04" PRId64 "-%02u-%02uT%02u:%02u:%02u.%03uZ",
                    parts.year, parts.month, parts.day, parts.hour, parts.minute, parts.second,
-                   (unsigned)(ms % 1000)); /* Fits. */
+                   (unsigned)(ms % 1000)); /* Cannot be truncated. */
 }

@@ -5,13 +5,13 @@
 #include "base/core/buffer.h"
 #include "base/core/slice.h"
 
-/* Decode the character at the start of @text, which is not empty. Returns the number of its bytes;
- * 0: not UTF-8. */
+/* Decode the first character of @text, which must not be empty. Returns its size in bytes, or 0
+ * if it is not valid UTF-8. */
 size_t utf8_decode(struct slice text, uint32_t *character);
 
 bool utf8_is_valid(struct slice text);
 
-/* At most @most bytes from the start of @text, without a part of a character at the end. */
+/* Truncate @text to at most @most bytes, without splitting a character. */
 struct slice utf8_cut(struct slice text, size_t most);
 
 /* Append @text, with U+FFFD in place of each NUL, lone surrogate and other invalid sequence. */

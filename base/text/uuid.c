@@ -7,7 +7,7 @@
 
 static void draw(uint8_t bytes[UUID_RAW_BYTES])
 {
-    /* Up to 256 bytes come whole and without interruption once the pool is ready (getrandom(2)). */
+    /* Once the entropy pool is ready, reads of up to 256 bytes are never short or interrupted. */
     CHECK(getrandom(bytes, UUID_RAW_BYTES, 0) == UUID_RAW_BYTES);
 }
 

@@ -12,13 +12,13 @@
 /* Version 4: random. */
 void uuid_make(char text[UUID_TEXT_BYTES + 1]);
 
-/* Version 7: those made later sort behind. */
+/* Version 7: sorts by the creation time @now_ms. */
 void uuid_make_ordered(uint64_t now_ms, char text[UUID_TEXT_BYTES + 1]);
 
 /* Set the bits of @version and of the variant in @bytes, and write them as text. */
 void uuid_format(uint8_t bytes[UUID_RAW_BYTES], unsigned version, char text[UUID_TEXT_BYTES + 1]);
 
-/* The time in a UUID of version 7, with digits in any case; 0 if @text is something else. */
+/* The timestamp of a version 7 UUID, in upper or lower case; 0 if @text is anything else. */
 uint64_t uuid_time_ms(struct slice text);
 
 #endif

@@ -19,7 +19,7 @@ static void skip_separators(struct slice *list)
     }
 }
 
-/* Take @size bytes off @list; false if there are none. */
+/* Move the first @size bytes of @list to @word. Returns false if @size is 0. */
 static bool take(struct slice *list, size_t size, struct slice *word)
 {
     *word = slice_of(list->data, size);
@@ -38,7 +38,7 @@ bool word_list_next(struct slice *list, struct slice *word)
     return take(list, size, word);
 }
 
-/* NAME:// at the start of @text. */
+/* True if @text starts with a URL scheme (NAME://). */
 static bool begins_url(struct slice text)
 {
     size_t size = 0;
@@ -49,7 +49,7 @@ static bool begins_url(struct slice text)
     return size > 0 && slice_starts_with(slice_from(text, size), slice_of_string("://"));
 }
 
-/* Does the comma before @rest end a word? */
+/* True if the comma before @rest separates two words, rather than being part of a URL. */
 static bool begins_word(struct slice rest, const char *const *others)
 {
     if (rest.size == 0 || is_separator(rest.data[0]) || begins_url(rest)) {

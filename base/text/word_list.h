@@ -1,5 +1,5 @@
-/* Lists in settings and arguments: words with commas, blanks or line breaks between them, in any
- * mixture. Pure. */
+/* Splits lists in settings and arguments into words, which are separated by any mixture of
+ * commas, blanks and line breaks. Pure functions. */
 #ifndef HOLDFAST_BASE_WORD_LIST_H
 #define HOLDFAST_BASE_WORD_LIST_H
 
@@ -8,11 +8,12 @@
 /* Is @c a blank or part of a line break? */
 bool word_list_is_blank(uint8_t c);
 
-/* Take the first word off @list; false if there is none left. */
+/* Move the next word of @list to @word. Returns false if no word is left. */
 bool word_list_next(struct slice *list, struct slice *word);
 
-/* The same for URLs, which may have commas inside: only one before a blank, the end, another URL
- * (NAME://) or one of @others ends a word. @others ends with NULL. */
+/* Like word_list_next(), for URLs that may contain commas. A comma only ends a word if it
+ * precedes a separator, the end, another URL (NAME://), or a word in the NULL-terminated array
+ * @others. */
 bool word_list_next_url(struct slice *list, const char *const *others, struct slice *word);
 
 #endif

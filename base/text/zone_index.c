@@ -1,5 +1,4 @@
-/* The file is input for zic(8), in which "Z NAME ..." begins a zone and "L TARGET NAME" is a link.
- */
+/* tzdata.zi is zic(8) input: "Z NAME ..." begins a zone, and "L TARGET NAME" is a link. */
 #include "base/text/zone_index.h"
 
 #include <strings.h>

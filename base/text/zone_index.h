@@ -7,8 +7,9 @@
 
 #define ZONE_INDEX_FILE "tzdata.zi"
 
-/* Find @name, in any case, in the bytes of that file. @spelled gets the name as it is written
- * there, and @target the zone that it is a link to, or the same. Both borrow from @index. */
+/* Look up @name, ignoring case, in @index, the contents of tzdata.zi. Sets @spelled to the name
+ * as written there, and @target to the zone it links to (itself if no link). Both point into
+ * @index. */
 bool zone_index_find(struct slice index, struct slice name, struct slice *spelled,
                      struct slice *target);
 

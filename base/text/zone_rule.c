@@ -28,7 +28,7 @@ static bool take_number(struct slice *text, unsigned least, unsigned most, unsig
     return text->size < size && *number >= least && *number <= most;
 }
 
-/* "CET" or "<+0330>". */
+/* Skip a zone abbreviation, such as "CET" or "<+0330>". */
 static bool skip_abbreviation(struct slice *text)
 {
     size_t size = text->size;
@@ -62,7 +62,7 @@ static bool take_time(struct slice *text, unsigned most_hours, int32_t *time_s)
     return true;
 }
 
-/* The text says how far local time is behind UTC. */
+/* POSIX offsets are positive west of UTC, so the sign is inverted. */
 static bool take_offset(struct slice *text, int32_t *ahead_s)
 {
     int32_t behind_s;
@@ -137,10 +137,10 @@ static int64_t day_of(const struct zone_change *change, int64_t year)
     return day < calendar_month_start(year, change->month + 1) ? day : day - days(7);
 }
 
-/* The last time that @change happened, up to @time_s. The clocks were @ahead_s before it. */
+/* The latest occurrence of @change at or before @time_s. @ahead_s is the UTC offset before it. */
 static int64_t last_time_of(const struct zone_change *change, int32_t ahead_s, int64_t time_s)
 {
-    int64_t year = calendar_split(time_s).year + 1; /* Its change may be in the December before. */
+    int64_t year = calendar_split(time_s).year + 1; /* Next year's change may fall in December. */
     int64_t moment;
 
     do {
@@ -151,7 +151,7 @@ static int64_t last_time_of(const struct zone_change *change, int32_t ahead_s, i
 
 int32_t zone_rule_offset(const struct zone_rule *rule, int64_t time_s)
 {
-    /* Daylight saving time that starts at the moment at which it ends lasts all year. */
+    /* If daylight saving time starts at the instant it ends, it is in effect all year. */
     bool is_daylight = rule->has_daylight && last_time_of(&rule->start, rule->standard_s, time_s) >=
                                                  last_time_of(&rule->end, rule->daylight_s, time_s);
 

@@ -8,26 +8,26 @@
 /* When in a year the clocks change. */
 struct zone_change {
     enum {
-        ZONE_DAY_OF_YEAR,   /* "59": from 0 on. */
-        ZONE_DAY_OF_365,    /* "J60": from 1 on, and February 29 is not counted. */
+        ZONE_DAY_OF_YEAR,   /* "59": day of the year, counted from 0. */
+        ZONE_DAY_OF_365,    /* "J60": day of the year from 1, not counting February 29. */
         ZONE_DAY_OF_A_WEEK, /* "M3.5.0": month, week (5 is the last), day of the week. */
     } kind;
     unsigned month;
     unsigned week;
     unsigned day;
-    int32_t time_s; /* On the clocks before the change; may reach into other days. */
+    int32_t time_s; /* Local time of day before the change; may be negative or exceed 24 hours. */
 };
 
 struct zone_rule {
     /* Private. */
-    int32_t standard_s; /* Ahead of UTC. */
+    int32_t standard_s; /* UTC offset of standard time, positive east of UTC. */
     bool has_daylight;
     int32_t daylight_s;
     struct zone_change start;
     struct zone_change end;
 };
 
-/* False: @text is not a rule. */
+/* Returns false if @text is malformed. */
 bool zone_rule_parse(struct slice text, struct zone_rule *rule);
 
 /* The rule of a zone that is always @offset_s ahead of UTC. */
