@@ -15,7 +15,7 @@ static ino_t inode_of(int fd)
 void arrivals_watch(struct arrivals *arrivals, int fd)
 {
     *arrivals = (struct arrivals){.fd = fd, .inode = inode_of(fd)};
-    (void)arrivals_poll(arrivals); /* Earlier data does not count. */
+    (void)arrivals_poll(arrivals); /* Set the baseline, so that earlier data is ignored. */
 }
 
 static bool is_open(const struct arrivals *arrivals)

@@ -1,5 +1,5 @@
-/* Tells whether data arrives on a TCP socket that another module reads, and may close at any time.
- * Zero it before use. One thread uses it. */
+/* Detects incoming data on a TCP socket that another module reads and may close at any time.
+ * Zero the struct before use. Not thread-safe. */
 #ifndef HOLDFAST_RAFT_ARRIVALS_H
 #define HOLDFAST_RAFT_ARRIVALS_H
 
@@ -10,14 +10,14 @@
 struct arrivals {
     /* Private. */
     int fd;
-    ino_t inode; /* Identifies the socket, since @fd may be reused. 0: none. */
+    ino_t inode; /* Identifies the socket, since @fd may be reused; 0 if none is watched. */
     uint32_t n_segments;
 };
 
-/* @fd stays the caller's. */
+/* Start watching the socket @fd. The caller keeps ownership of it. */
 void arrivals_watch(struct arrivals *arrivals, int fd);
 
-/* Has data arrived since the last call? Data that waits for a lost packet counts too. */
+/* True if data has arrived since the last call, including data queued behind a lost packet. */
 bool arrivals_poll(struct arrivals *arrivals);
 
 #endif

@@ -18,14 +18,14 @@
 struct place {
     uint64_t id;
     char address[LIMIT_ADDRESS_BYTES + 1]; /* IP:PORT */
-    uint64_t used;                         /* When it was last noted or kept; 0: it is free. */
+    uint64_t used;                         /* LRU stamp from @uses; 0 if the slot is free. */
 };
 
 struct known_places {
     char *path;
     char *new_path;
     pthread_mutex_t mutex;
-    uint64_t uses; /* The clock of place.used. */
+    uint64_t uses; /* Counter that provides the LRU stamps. */
     struct place places[LIMIT_MEMBERS];
     bool is_changed;
 };
@@ -72,11 +72,11 @@ static void set(struct known_places *places, uint64_t id, const char *address)
         return;
     }
     place->id = id;
-    (void)snprintf(place->address, sizeof place->address, "%s", address); /* Fits. */
+    (void)snprintf(place->address, sizeof place->address, "%s", address); /* Cannot be truncated. */
     places->is_changed = true;
 }
 
-/* Lines of an id and an address. */
+/* Read the file's lines, each a hexadecimal member id and an address. Skip invalid ones. */
 static void load(struct known_places *places)
 {
     FILE *file = fopen(places->path, "re");
@@ -94,7 +94,7 @@ static void load(struct known_places *places)
         }
     }
     if (file != NULL) {
-        (void)fclose(file); /* Only read. */
+        (void)fclose(file); /* Nothing was written. */
     }
     places->is_changed = false;
 }
@@ -155,7 +155,7 @@ bool known_places_find(struct known_places *places, uint64_t id, struct sockaddr
     return is_known;
 }
 
-/* Not synced: after a power failure, the name servers are asked. */
+/* The file is not synced: if a power failure loses it, the node falls back to DNS. */
 static enum status write_file(const struct known_places *places, struct slice text,
                               struct error *error)
 {
@@ -166,7 +166,7 @@ static enum status write_file(const struct known_places *places, struct slice te
         return files_error("write", places->new_path, error);
     }
     status = files_write(fd, text, places->new_path, error);
-    (void)close(fd); /* What was not written is damaged, and so ignored. */
+    (void)close(fd); /* The file is only a cache, and load() skips invalid lines. */
     if (status == STATUS_OK && rename(places->new_path, places->path) != 0) {
         status = files_error("replace", places->path, error);
     }

@@ -1,12 +1,13 @@
-/* Two processes with one member's id, as after a machine or a data directory was copied.
+/* Detects two processes with the same member id, as after copying a machine or a data directory.
  *
- * The one that is connected keeps its place. If the member has moved instead, its old connection
- * breaks within seconds, and the next call succeeds. */
+ * The process that is already connected wins, and the other is refused. If the member has only
+ * moved, its old connection breaks within seconds, and its next attempt to connect succeeds. */
 #include "raft/net/peer_private.h"
 
 #include "base/net/address.h"
 
-/* Frames that arrive this long after the other's first call were not merely delayed. */
+/* If the old connection still delivers frames this long after a second process first connected,
+ * they are not merely delayed: both processes are running. */
 #define PROOF_MS   3000u
 #define WARNING_MS 300000u
 
@@ -19,8 +20,8 @@ static bool is_other_process(const struct member *member, const struct frame_hel
     if (origin->ss_family == AF_UNSPEC || address_is_same(origin, &member->origin)) {
         return false;
     }
-    /* One process can have several source addresses. But it makes a second control connection
-     * only to change the key. */
+    /* One process can have several source addresses. But it opens a second control connection
+     * only to change keys, so a second one with the same key must come from another process. */
     return hello->purpose == PURPOSE_CONTROL
                ? strcmp(key, channel_key(member->in)) == 0
                : member->copy_since_ms != 0 && address_is_same(origin, &member->copy_origin);
@@ -40,7 +41,8 @@ enum status peer_check_copy(struct member *member, const struct frame_hello *hel
     }
     member->copy_called_ms = now_ms;
     member->copy_origin = *origin;
-    /* Earlier than the proof, so that all members warn although the first proof ends the copy. */
+    /* Start warning at half of PROOF_MS. The copy exits at its first PEER_IS_COPY refusal, which
+     * would otherwise leave the other members without a warning. */
     if (member->heard_ms >= member->copy_since_ms + PROOF_MS / 2) {
         member->copy_refused_ms = now_ms;
     }

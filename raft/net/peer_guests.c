@@ -1,12 +1,14 @@
-/* 1. peer_guest_comes() takes a connection; a greeting waits for a key, if there is an authority,
- * and for HELLO, for a while.
- * 2. on_hello() checks it and answers WELCOME or REFUSED.
- * 3. The connection becomes a member's (control), libraft's (raft), or a visitor's (bootstrap).
+/* Handles guests: incoming connections that are not yet known to be a member's.
  *
- * What can go wrong: anyone may connect and send anything, so that greetings are bounded in number,
- * size and time, and lines in the log are limited. Where there are too many, the one that has been
- * silent for longest ends: a member greets at once, and so is heard among any number of others. To
- * look at a key takes time: a few are in each turn of the loop. */
+ * 1. peer_guest_comes() accepts one, and waits a limited time for the TLS handshake, if any, and
+ *    for HELLO (the "greeting").
+ * 2. on_hello() validates the HELLO and replies with WELCOME or REFUSED.
+ * 3. The connection is passed on to its member, to libraft or to state transfer. Or it stays a
+ *    guest, as a "visitor" that forms or joins a cluster.
+ *
+ * Anyone can connect and send anything, so greetings are limited in number, size and time, and log
+ * lines are rate-limited. At the limit, the oldest greeting is dropped; members greet immediately,
+ * so they get through a flood. Checking a key is costly, so only a few run per loop iteration. */
 #include "raft/net/peer_private.h"
 
 #include <inttypes.h>
@@ -18,15 +20,15 @@
 #include "base/core/memory.h"
 #include "base/net/address.h"
 
-#define MAX_GUESTS 32u /* Greetings and visitors at the same time. */
+#define MAX_GUESTS 32u /* Limit on concurrent guests, before and after their HELLO. */
 
-/* A connection that is not a member's: it has not said HELLO, or it is there to form a cluster. */
+/* A connection that has not sent HELLO yet, or a visitor that is forming or joining a cluster. */
 struct guest {
     struct link link;
     struct peers *peers;
     struct channel *channel;
-    uint64_t deadline_ms; /* For HELLO; 0 after it. */
-    struct buffer hello;  /* Encoded; of a visitor. */
+    uint64_t deadline_ms; /* Deadline for the HELLO; 0 once it has arrived. */
+    struct buffer hello;  /* A visitor's HELLO frame, encoded. */
 };
 
 static void drop_guest(struct guest *guest, bool keep_channel)
@@ -53,7 +55,7 @@ static void refuse(struct guest *guest, const struct error *why)
     }
     frame.refused.status = why->status;
     frame.refused.reason = slice_of_string(why->text);
-    (void)channel_send(guest->channel, &frame); /* It is closed in any case. */
+    (void)channel_send(guest->channel, &frame); /* The connection is closed anyway. */
     channel_flush(guest->channel);
     drop_guest(guest, false);
 }
@@ -63,11 +65,11 @@ static void welcome(const struct guest *guest, const struct frame_hello *hello)
     struct frame frame = {.type = FRAME_WELCOME};
 
     peer_describe_self(guest->peers, hello->purpose, hello->id, &frame.hello);
-    (void)channel_send(guest->channel, &frame); /* on_broken() tells of a failure. */
+    (void)channel_send(guest->channel, &frame); /* A failure is reported to on_broken(). */
     channel_flush(guest->channel);
 }
 
-/* What those may do who are no members. */
+/* True for the purposes that non-members may connect for. */
 static bool is_visit(enum frame_purpose purpose)
 {
     return purpose == PURPOSE_BOOTSTRAP || purpose == PURPOSE_JOIN;
@@ -79,7 +81,7 @@ static bool was_removed(const struct peers *peers, uint64_t id)
            peers->options.was_removed(peers->options.data, id);
 }
 
-/* Are both of one cluster? A node that joins one belongs to it for this. */
+/* Check that the peer is in our cluster, or is joining it, and that it meant to reach this node. */
 static enum status check_cluster(const struct frame_hello *hello, const struct frame_hello *own,
                                  struct error *why)
 {
@@ -99,7 +101,8 @@ static enum status check_cluster(const struct frame_hello *hello, const struct f
     return STATUS_OK;
 }
 
-/* Those who set the members may not know of this one yet. */
+/* Offer an unknown peer to on_stranger(), because our member list may be stale. Returns true if
+ * the peer was added to the list. */
 static bool is_met(const struct peers *peers, const struct frame_hello *hello,
                    const struct frame_hello *own)
 {
@@ -109,8 +112,9 @@ static bool is_met(const struct peers *peers, const struct frame_hello *hello,
            peer_find(peers, hello->id) != NULL;
 }
 
-/* What members alone may do: STATUS_OK, or why not. A node that knows nobody may have removed all
- * others, or may have begun alone and not have executed yet who came since: they are met then. */
+/* Check that the peer is a member of our cluster. A node that knows no other members may still
+ * belong to a cluster: it may have removed them all, or have started alone and not yet executed the
+ * entries that add them. In the latter case, is_met() adds the peer. */
 static enum status check_member(const struct peers *peers, const struct frame_hello *hello,
                                 const struct frame_hello *own, struct error *why)
 {
@@ -146,7 +150,9 @@ static enum status check_encryption(const struct guest *guest, enum frame_purpos
     const char *key = channel_key(guest->channel);
 
     if (key[0] != '\0') {
-        /* An invitation lets in who brings the authority, and libraft needs a stream of its own. */
+        /* An invitation's key only permits PURPOSE_JOIN, by which the leader delivers the
+         * authority. PURPOSE_RAFT needs a plain connection, because libraft uses the socket
+         * directly. */
         return (invitation_is_identity(key) && purpose != PURPOSE_JOIN) || purpose == PURPOSE_RAFT
                    ? error_set(why, STATUS_PERMISSION,
                                "this connection is not authorized for that purpose")
@@ -166,7 +172,8 @@ static enum status check_encryption(const struct guest *guest, enum frame_purpos
                      "--allow-insecure-peers is set");
 }
 
-/* It listens where it says, but at the IP address that it came from: its name may lead nowhere. */
+/* Combine the connection's source IP address with the port that the peer advertises. Its
+ * advertised host name is not used, because it may not resolve. */
 static struct sockaddr_storage origin_of(const struct guest *guest, const struct frame_hello *hello)
 {
     struct sockaddr_storage socket;
@@ -275,7 +282,7 @@ static void become_control(struct guest *guest, const struct frame_hello *hello)
     }
 }
 
-/* For those who bring no frames of ours, or do so on another loop. */
+/* Hand the socket over to libraft, which has its own framing, or to state transfer's event loop. */
 static void give_away(struct guest *guest, const struct frame_hello *hello)
 {
     struct peers *peers = guest->peers;
@@ -284,7 +291,7 @@ static void give_away(struct guest *guest, const struct frame_hello *hello)
     struct tls_socket socket;
 
     welcome(guest, hello);
-    /* The member sends nothing before it is welcomed, so that nothing of what follows was read. */
+    /* Detaching loses no input, because the member sends nothing until it receives WELCOME. */
     if (channel_detach(guest->channel, &socket) != STATUS_OK) {
         drop_guest(guest, false);
         return;
@@ -298,7 +305,7 @@ static void give_away(struct guest *guest, const struct frame_hello *hello)
         if (member != NULL) {
             arrivals_watch(&member->raft_in, socket.fd);
         }
-        peers->options.on_raft(peers->options.data, id, socket.fd); /* It is plain. */
+        peers->options.on_raft(peers->options.data, id, socket.fd); /* Never encrypted. */
     }
 }
 
@@ -324,8 +331,8 @@ static const struct channel_events greeting_events = {
     .on_broken = on_broken_guest,
 };
 
-/* The greeting that has lasted for longest, best of one that has not shown a key; if there is none,
- * the oldest visitor. */
+/* Choose a guest to evict: the oldest that is awaiting HELLO without having proved a key, else
+ * the oldest that is awaiting HELLO, else the oldest visitor. */
 static struct guest *most_dispensable(const struct peers *peers)
 {
     struct link *first = queue_first(&peers->guests);
@@ -385,7 +392,7 @@ void peer_guest_comes(void *data, int fd)
     free(guest);
 }
 
-/* Those whose time is over; all, if @is_end. */
+/* Drop the guests whose HELLO is overdue, or all guests if @is_end. */
 static void drop_guests(struct peers *peers, uint64_t now_ms, bool is_end)
 {
     struct link *next;

@@ -2,10 +2,10 @@
 
 #include <openssl/crypto.h>
 
-/* What the secret of nodes is derived for. Never changed. */
+/* Label for deriving the nodes' pre-shared key. It must be the same in all versions. */
 #define PURPOSE "holdfast nodes"
 
-/* To be released; NULL: there is none. */
+/* Returns the current authority, which the caller must release; NULL if there is none. */
 static struct authority *hold(const struct peer_keys *keys)
 {
     return keys == NULL || keys->authority == NULL ? NULL : authority_file_get(keys->authority);
@@ -38,7 +38,7 @@ static struct tls *connect_invited(const struct authority *authority, const char
     struct tls *tls;
 
     if (!invitation_find(authority, identity, &invitation)) {
-        return NULL; /* Its key was replaced. */
+        return NULL; /* The key that issued the invitation has been removed. */
     }
     tls = tls_connect(identity, invitation.secret);
     OPENSSL_cleanse(&invitation, sizeof invitation);

@@ -1,42 +1,43 @@
-/* How nodes show each other that they are of one cluster: by the keys of its authority, on
- * encrypted connections; a node that joins may have an invitation instead.
+/* The keys with which nodes authenticate each other on encrypted connections: those of the
+ * cluster's authority or, for a joining node, an invitation. Any thread may call these functions.
  *
  * Without either, connections are plain, and limited to this machine unless the operator allows
- * more. A node with an authority accepts only encrypted connections, over loopback too, with two
- * exceptions: --allow-insecure-peers is set, or it started without the authority. Such a node tries
- * to encrypt first, so a running cluster can get its authority one node after the other.
+ * more. A node with an authority accepts only encrypted connections, even over loopback, unless
+ * --allow-insecure-peers is set or it started without the authority. In those cases it still tries
+ * encryption first, so a running cluster can be given an authority one node at a time.
  *
- * A node with an invitation accepts one connection: that of a leader with the invitation's secret,
- * which brings the authority together with the offer of a place. Any thread. */
+ * The only key of a node with an invitation is the invitation's secret. The leader connects with
+ * that secret, and delivers the authority together with its offer of membership. */
 #ifndef HOLDFAST_RAFT_PEER_KEYS_H
 #define HOLDFAST_RAFT_PEER_KEYS_H
 
 #include "base/net/authority_file.h"
 #include "base/net/invitation.h"
 
-/* Written before other threads use it. */
+/* Initialize it before other threads use it, and do not change it afterwards. */
 struct peer_keys {
-    struct authority_file *authority; /* NULL: there never is one. */
-    struct invitation invitation;     /* Of a node that joins; without a name: none. */
-    bool allows_insecure;             /* Plain connections may leave this machine, ... */
-    bool began_open; /* ... or stay on it: there was no authority at the start. Until the next one,
-                        members that have none yet are reached. */
+    struct authority_file *authority; /* NULL if this node never has an authority. */
+    struct invitation invitation;     /* A joining node's invitation; unset if its name is empty. */
+    bool allows_insecure;             /* Plain connections are allowed, even to other machines. */
+    /* The node started without keys. Until it restarts, plain loopback connections stay allowed,
+     * so that it can reach members that have no authority yet. */
+    bool began_open;
 };
 
-/* Are connections encrypted? @keys may be NULL: they are plain and stay on this machine, as without
- * an authority. */
+/* True if the node has an authority or an invitation. In all these functions, @keys may be NULL,
+ * which means no keys, and plain connections over loopback only. */
 bool peer_keys_exist(const struct peer_keys *keys);
-/* May a connection be plain? */
+/* True if an unencrypted connection is allowed. */
 bool peer_keys_allow_plain(const struct peer_keys *keys, bool is_loopback);
 
-/* Connect by one key after the other, @attempt from 0 on; NULL: there are no more. @invitation: the
- * one of the node that is to be reached (invitation_identify()), which comes first, or "". */
+/* Start a TLS connection with the key for @attempt, counted from 0; NULL if no keys are left.
+ * @invitation is the target node's invitation_identify() or "". If given, it is tried first. */
 struct tls *peer_keys_connect(const struct peer_keys *keys, const char *invitation,
                               unsigned attempt);
-/* The secret by which another node connects. False: there is none of that name. */
+/* Look up the secret for an incoming connection's key @identity. Returns false if it is unknown. */
 bool peer_keys_find(const struct peer_keys *keys, struct slice identity,
                     uint8_t secret[TLS_SECRET_BYTES]);
-/* Would a connection by this key still be made? */
+/* True if this node still has the key named @identity. */
 bool peer_keys_hold(const struct peer_keys *keys, const char *identity);
 
 #endif

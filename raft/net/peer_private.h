@@ -1,5 +1,5 @@
-/* What peer.c (the members, and connections to them) and peer_guests.c (who has connected and is
- * not a member's connection yet) share. */
+/* Private declarations shared by peer.c (connections to members), peer_guests.c (incoming
+ * connections that are not yet a member's) and peer_copies.c. */
 #ifndef HOLDFAST_RAFT_PEER_PRIVATE_H
 #define HOLDFAST_RAFT_PEER_PRIVATE_H
 
@@ -12,35 +12,36 @@
 struct member {
     struct peers *peers;
     uint64_t id;
-    struct dial *dial;   /* Being made. */
-    struct channel *out; /* Made by this node, welcomed; NULL: down. */
-    struct channel *in;  /* Made by the member. */
+    struct dial *dial;   /* Connection attempt in progress, or NULL. */
+    struct channel *out; /* Established outgoing connection; NULL while it is down. */
+    struct channel *in;  /* Incoming connection from the member, or NULL. */
     /* The latest connection that the member made for libraft. */
     struct arrivals raft_in;
     uint64_t retry_at_ms;
-    /* The connection has just ended. An exiting process may close its listener last, which resets
-     * the next dial instead of refusing it. So that dial is repeated once, immediately. */
+    /* Set when "out" has just broken. An exiting process may close its listener last, and so
+     * reset the next dial instead of refusing it. That dial is therefore retried once,
+     * immediately. */
     bool may_be_exiting;
-    /* It has connected to this node since this node last dialled. So it runs and knows this node,
-     * and a pause after a failure or refusal is no longer needed. */
+    /* The member has connected to us since we last dialled it. So it is running and knows this
+     * node, and the backoff after a failure or refusal can be skipped. */
     bool has_called;
-    uint64_t up_ms; /* Since when "out" is there. */
+    uint64_t up_ms; /* When "out" was established. */
     uint64_t replace_at_ms;
-    uint64_t old_out_ms; /* Since when its key is gone; 0: it is not. */
+    uint64_t old_out_ms; /* Since when the key of "out" is gone; 0 if it is still valid. */
     uint64_t old_in_ms;
-    /* Where it came from last, and where it was reached last, maybe by an earlier process;
-     * ss_family is 0: nowhere yet. */
+    /* The address that the member last connected from, and the one where it was last reached,
+     * possibly before a restart. ss_family is AF_UNSPEC if the address is unknown. */
     struct sockaddr_storage origin;
     struct sockaddr_storage reached;
-    bool is_suggested; /* The last dial went to a suggested address. */
-    /* Where the process behind "in" says that it listens, and when it last sent a frame. */
+    bool is_suggested; /* The last dial used the address from options.suggest(). */
+    /* The listen address advertised by the process behind "in", and when it last sent a frame. */
     char in_address[LIMIT_ADDRESS_BYTES + 1];
     uint64_t heard_ms;
     /* Another process with this member's id; see peer_copies.c. */
     struct sockaddr_storage copy_origin;
-    uint64_t copy_since_ms; /* Its first call during the life of "in"; 0: there was none. */
+    uint64_t copy_since_ms; /* Start of the copy's latest series of connections; 0 if none. */
     uint64_t copy_called_ms;
-    uint64_t copy_refused_ms; /* When both were last seen running; 0: never. */
+    uint64_t copy_refused_ms; /* When both processes were last seen running; 0 if never. */
 };
 
 struct peers {
@@ -48,11 +49,11 @@ struct peers {
     uv_loop_t *loop;
     struct acceptor listener;
     bool has_listener;
-    struct sockaddr_storage listened; /* Its address. */
+    struct sockaddr_storage listened; /* The listener's address. */
     uv_timer_t timer;
     uv_check_t turn;
-    unsigned handles;    /* Listener, timer and check, if not yet closed. */
-    unsigned handshakes; /* That may still begin in this turn of the loop. */
+    unsigned handles;    /* How many of listener, timer and check are not closed yet. */
+    unsigned handshakes; /* TLS handshakes that may still start in this loop iteration. */
     uint64_t replace_at_ms;
     struct queue guests;
     unsigned n_guests;
@@ -65,24 +66,25 @@ struct peers {
     void (*closed)(void *data);
 };
 
-/* NULL: there is none. */
+/* Returns NULL if @id is not a known member. */
 struct member *peer_find(const struct peers *peers, uint64_t id);
 void peer_describe_self(const struct peers *peers, enum frame_purpose purpose, uint64_t expected_id,
                         struct frame_hello *hello);
-/* @member is heard on @channel from now on, and not on an older one. */
+/* Make @channel the incoming connection of @member, and close any previous one. */
 void peer_hear(struct member *member, struct channel *channel);
 
-/* STATUS_OK unless @hello comes from another process than the one that @member is connected with.
- * STATUS_BUSY: it may have moved. PEER_IS_COPY: both processes are running. @origin is the host
- * that it came from, with the port that it names. */
+/* Returns STATUS_OK unless @hello comes from a different process than @member's current
+ * connection. Then it returns PEER_IS_COPY if both processes are running, or STATUS_BUSY while the
+ * member may only have moved. @origin is the source IP address, with the port that @hello
+ * advertises. */
 #define PEER_IS_COPY STATUS_UNCERTAIN
 MUST_USE enum status peer_check_copy(struct member *member, const struct frame_hello *hello,
                                      const struct sockaddr_storage *origin, const char *key,
                                      struct error *why);
 
-/* Someone has connected: takes @fd. */
+/* Acceptor callback for a new connection. Takes ownership of @fd. */
 void peer_guest_comes(void *peers, int fd);
-/* End the greetings that take too long. */
+/* Close the connections whose HELLO is overdue. */
 void peer_guests_expire(struct peers *peers, uint64_t now_ms);
 void peer_guests_close(struct peers *peers);
 
