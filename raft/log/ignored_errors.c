@@ -10,10 +10,11 @@
 #include "base/core/incident.h"
 #include "base/os/log.h"
 
-/* From libraft's uv_truncate.c. The second message follows both success and failure. */
+/* Trace messages of libraft's uv_truncate.c. The first appears only on success; the second
+ * follows both success and failure. */
 #define TRUNCATED_TRACE        "uv truncate work cb ok"
 #define TRUNCATION_ENDED_TRACE "uv truncate after work cb status:0"
-/* From its uv_finalize.c, followed by the name of the file and the cause. */
+/* Trace message of uv_finalize.c when closing fails. The file name and the cause follow it. */
 #define NOT_CLOSED_TRACE "truncate segment "
 
 static _Noreturn void stop(const char *failure, const char *detail)
@@ -33,7 +34,7 @@ void ignored_errors_watch(struct ignored_errors *errors, const char *message)
                  "check the disk for errors and free space, and the limit of open files");
         }
     } else if (strncmp(message, NOT_CLOSED_TRACE, strlen(NOT_CLOSED_TRACE)) == 0) {
-        /* A removed file is damage, which the next start checks for (rule 5). */
+        /* A missing file is not fatal here: the next start checks the log for gaps (rule 5). */
         if (strstr(message, uv_strerror(UV_ENOENT)) == NULL) {
             stop("could not close a log segment", message + strlen(NOT_CLOSED_TRACE));
         }

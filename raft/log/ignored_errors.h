@@ -9,7 +9,7 @@
 
 #include <stdatomic.h>
 
-/* One for each log, initially zeroed. */
+/* Per-log state. Zero it before use. */
 struct ignored_errors {
     atomic_bool has_truncated;
 };

@@ -8,8 +8,8 @@
 
 enum status kernel_aio_check(struct error *error)
 {
-    /* A kernel with AIO rejects these arguments with EINVAL. Destroying a real context would delay
-     * each start by tens of milliseconds. */
+    /* Probe with invalid arguments, which a kernel with AIO rejects with EINVAL. Creating and
+     * destroying a real context would delay each start by tens of milliseconds. */
     aio_context_t context = 1;
 
     if (syscall(SYS_io_setup, 0L, &context) == 0 || errno == EINVAL) {

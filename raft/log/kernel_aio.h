@@ -4,10 +4,10 @@
 
 #include "base/core/error.h"
 
-/* STATUS_IO: the system lacks or forbids it.
+/* Returns STATUS_IO if the system lacks or forbids AIO.
  *
- * Call this before opening the state. CPU emulators lack AIO, and QEMU allocates tens of gigabytes
- * to track the pages of the state's map. */
+ * Call this before opening the state, to fail early under CPU emulators. They lack AIO, and QEMU
+ * would first allocate tens of gigabytes to track the pages of the state's memory map. */
 MUST_USE enum status kernel_aio_check(struct error *error);
 
 #endif

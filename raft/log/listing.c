@@ -20,7 +20,7 @@ int listing_for_libraft(void *uv, void **snapshots, size_t *n_snapshots, void **
 {
     int rv;
 
-    message[0] = '\0'; /* Not every failure sets it. */
+    message[0] = '\0'; /* Not every failure of UvList() sets the message. */
     rv = listing_of_libraft(uv, snapshots, n_snapshots, segments, n_segments, message);
     if (rv == 0) {
         return 0;
@@ -30,7 +30,7 @@ int listing_for_libraft(void *uv, void **snapshots, size_t *n_snapshots, void **
     if (strstr(message, uv_strerror(UV_ENOMEM)) != NULL) {
         shortage_exit("could not list the files of the log");
     }
-    /* Most callers discard the message. */
+    /* Log the message here, because most of libraft's callers discard it. */
     log_error("raft", "could not list the files of the log: %s", message);
     return rv;
 }

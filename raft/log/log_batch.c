@@ -38,7 +38,7 @@ uint32_t log_batch_checksum(const void *data, size_t size, uint32_t start)
     uint32_t crc = start;
 
     (void)pthread_once(&tables_once, fill_tables); /* Cannot fail with valid arguments. */
-    /* Eight bytes a step ("slicing-by-8", Kounavis and Berry, 2005). */
+    /* Process eight bytes per iteration ("slicing-by-8", Kounavis and Berry, 2005). */
     for (; size >= 8; size -= 8, p += 8) {
         crc ^= (uint32_t)p[0] << 24 | (uint32_t)p[1] << 16 | (uint32_t)p[2] << 8 | p[3];
         crc = tables[7][crc >> 24] ^ tables[6][crc >> 16 & 255] ^ tables[5][crc >> 8 & 255] ^
@@ -51,8 +51,8 @@ uint32_t log_batch_checksum(const void *data, size_t size, uint32_t start)
     return crc;
 }
 
-/* A libraft that is linked into the program calls this instead of its own function, which takes one
- * byte a step (configure.ac: -Wl,--wrap). */
+/* A statically linked libraft calls this instead of its own CRC function, which processes only
+ * one byte per iteration (configure.ac: -Wl,--wrap). */
 unsigned checksum_for_libraft(const void *data, size_t size,
                               unsigned start) __asm__("__wrap_byteCrc32");
 
@@ -78,7 +78,7 @@ struct log_batch_entry log_batch_entry_at(struct slice batch, uint64_t number)
 struct head {
     uint32_t header_checksum;
     uint32_t data_checksum;
-    uint64_t n_entries; /* 0 if the bytes end before it. */
+    uint64_t n_entries; /* 0 if the input is too short to contain this field. */
 };
 
 static struct head read_head(struct slice bytes)
@@ -97,7 +97,7 @@ static size_t header_end(uint64_t n_entries)
     return LOG_BATCH_HEAD_BYTES + (size_t)n_entries * LOG_BATCH_ENTRY_BYTES;
 }
 
-/* Is there an undamaged header at the start of @bytes? The batch may end beyond them. */
+/* Parse and verify the batch header at the start of @bytes. The batch's data may be cut off. */
 static bool read_header(struct slice bytes, struct log_batch *batch)
 {
     const struct head head = read_head(bytes);
@@ -114,7 +114,7 @@ static bool read_header(struct slice bytes, struct log_batch *batch)
         const struct log_batch_entry entry = log_batch_entry_at(bytes, i);
 
         if (entry.term < batch->last_term) {
-            return false; /* Terms never go down in a log. */
+            return false; /* Terms never decrease within a log. */
         }
         batch->last_term = entry.term;
         batch->size += entry.size;
@@ -144,9 +144,9 @@ bool log_batch_is_in(struct slice bytes)
 
 /* --- Bad batches --- */
 
-/* How far the bad batch at the start of @bytes extends; that may be beyond them. Without a valid
- * header, it counts up to the first entry that makes no sense. A damaged number of entries would
- * otherwise extend it into the zeros after the log. */
+/* Estimate the size of the bad batch at the start of @bytes; it may exceed @bytes.size. If the
+ * header is invalid, count only up to its first implausible entry. Otherwise a corrupt entry count
+ * would extend the batch into the zeros after the log, and make it look torn. */
 static uint64_t extent_of(struct slice bytes)
 {
     const uint64_t n_claimed = read_head(bytes).n_entries;

@@ -11,8 +11,8 @@
 struct findings {
     struct segments_summary log;
     uint64_t reached;
-    bool is_reached_wrong;      /* The file is broken, or the log ends below it. */
-    char doubt[ERROR_MAX_TEXT]; /* Why entries may be missing; "": none are. */
+    bool is_reached_wrong;      /* The file "reached" is corrupt, or points past the log's end. */
+    char doubt[ERROR_MAX_TEXT]; /* Why entries may be missing; empty if nothing suggests that. */
 };
 
 static void describe_end(struct findings *findings)
@@ -27,7 +27,7 @@ static void describe_end(struct findings *findings)
     if (end->kind > LOG_END_TORN) {
         (void)snprintf(findings->doubt, sizeof findings->doubt,
                        "log segment %s is unusable after index %" PRIu64 ": %s", end->file,
-                       findings->log.last_index, causes[end->kind]); /* Fits. */
+                       findings->log.last_index, causes[end->kind]); /* Cannot be truncated. */
     }
 }
 
@@ -38,13 +38,13 @@ static enum status look_at_reached(const char *directory, struct findings *findi
 
     if (status == STATUS_CORRUPT) {
         (void)snprintf(findings->doubt, sizeof findings->doubt,
-                       "the record of how far the log reached is damaged"); /* Fits. */
+                       "the record of how far the log reached is damaged"); /* Not truncated. */
     } else if (status != STATUS_OK) {
         return status;
     } else if (findings->reached > findings->log.last_index) {
         (void)snprintf(findings->doubt, sizeof findings->doubt,
                        "the log ends at index %" PRIu64 ", but had reached %" PRIu64,
-                       findings->log.last_index, findings->reached); /* Fits. */
+                       findings->log.last_index, findings->reached); /* Cannot be truncated. */
     } else {
         return STATUS_OK;
     }
@@ -71,7 +71,8 @@ static enum status examine(const struct log_end_options *options, struct finding
     if (status == STATUS_OK) {
         describe_end(findings);
     }
-    /* A version with another format would have raised the feature level. */
+    /* Treat an unknown segment format as damage. A newer release with a different format would
+     * have raised the feature level. */
     if (status == STATUS_UNSUPPORTED && options->policy != LOG_END_REFUSE) {
         status = error->status = STATUS_CORRUPT;
     }
@@ -117,7 +118,7 @@ enum status log_end_prepare(const struct log_end_options *options, uint64_t *rea
         status = segments_cut(options->directory, &findings.log.end, error);
     }
     if (status == STATUS_OK) {
-        segments_drop_unused(options->directory); /* Their space may be needed. */
+        segments_drop_unused(options->directory); /* Their disk space may be needed. */
     }
     *reached = findings.reached;
     return status;

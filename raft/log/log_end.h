@@ -1,7 +1,7 @@
-/* Prepares the files of the log for libraft at startup: checks them, decides whether the node may
- * have lost acknowledged entries, and cuts off a bad end. The table is in docs/damage.md.
+/* Prepares the log's files for libraft at startup: checks them, decides whether the node may have
+ * lost acknowledged entries ("doubt"), and truncates a bad end. docs/damage.md lists the cases.
  *
- * The doubt is stored before the log is shortened, so a crash in between forgets nothing. */
+ * Doubt is persisted before the log is truncated, so a crash in between cannot hide the loss. */
 #ifndef HOLDFAST_RAFT_LOG_END_H
 #define HOLDFAST_RAFT_LOG_END_H
 
@@ -10,21 +10,24 @@
 #include "base/core/error.h"
 #include "raft/model/identity.h"
 
-/* What a node does about an end that a crash does not explain. */
+/* How to handle a bad end of the log that a crash cannot explain. */
 enum log_end_policy {
-    LOG_END_REFUSE, /* The feature level knows no doubt: only a bad last batch is accepted. */
-    LOG_END_WARN,   /* The only voter: nobody else could have the entries. */
+    LOG_END_REFUSE, /* The feature level predates doubt: fail, unless only the last batch is bad. */
+    LOG_END_WARN,   /* Only warn: a sole voter has no other node to get the entries from. */
     LOG_END_DOUBT,
 };
 
 struct log_end_options {
-    const char *directory;                     /* Of the log. */
-    struct identity_directory *data_directory; /* For LOG_END_DOUBT. */
-    uint64_t state_stored;                     /* storage/machine/machine.h */
+    const char *directory;                     /* The log's directory. */
+    struct identity_directory *data_directory; /* Where LOG_END_DOUBT persists the doubt. */
+    /* The highest index that the state knows was persisted in this log
+     * (storage/machine/machine.h). */
+    uint64_t state_stored;
     enum log_end_policy policy;
 };
 
-/* Gives the index in the file "reached". Fails as segments_check(), and with STATUS_DISK_FULL. */
+/* Check the log and truncate a bad end. Sets *@reached to the index in the file "reached"
+ * (reached.h). Fails like segments_check(), or with STATUS_DISK_FULL. */
 MUST_USE enum status log_end_prepare(const struct log_end_options *options, uint64_t *reached,
                                      struct error *error);
 

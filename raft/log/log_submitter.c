@@ -15,11 +15,11 @@
 #include "base/os/thread.h"
 
 #define ARGUMENTS    6u
-#define MOST_WAITING 64u /* Each log has a few writes under way. */
+#define MOST_WAITING 64u /* Queue capacity; each log has only a few writes in flight. */
 
 typedef long syscall_fn(long number, ...);
 
-/* libraft keeps the request until its end was told. */
+/* A queued write. libraft keeps @request alive until it receives the completion event. */
 struct write {
     aio_context_t context;
     struct iocb *request;
@@ -29,7 +29,7 @@ static pthread_once_t once = PTHREAD_ONCE_INIT;
 static atomic_bool is_running;
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t wake = PTHREAD_COND_INITIALIZER;
-static struct write waiting[MOST_WAITING]; /* A ring. */
+static struct write waiting[MOST_WAITING]; /* Ring buffer. */
 static unsigned first;
 static unsigned n_waiting;
 
@@ -40,7 +40,7 @@ static syscall_fn *real_syscall(void)
     return (syscall_fn *)interposed_original(&found, "syscall");
 }
 
-/* --- The thread --- */
+/* --- The submitting thread --- */
 
 static struct write take_first(void)
 {
@@ -64,8 +64,8 @@ static void *run(void *data)
     for (;;) {
         struct write write = take_first();
 
-        /* A disk that fails is told with the end of the write. What is refused here is a request
-         * that makes no sense, or a context that is full, which libraft does not let happen. */
+        /* Disk errors arrive with the completion event. io_submit() itself fails only for an
+         * invalid request or a full context, and libraft causes neither. */
         CHECK(real_syscall()(SYS_io_submit, write.context, 1L, &write.request) == 1);
     }
     return NULL;
@@ -75,7 +75,7 @@ static void start(void)
 {
     pthread_t thread;
 
-    /* Without the thread, libraft begins its writes twice, as said. */
+    /* Without the thread, libraft still works: it retries rejected writes on libuv's pool. */
     if (pthread_create(&thread, NULL, run, NULL) == 0) {
         CHECK(pthread_detach(thread) == 0);
         atomic_store(&is_running, true);
@@ -87,30 +87,32 @@ void log_submitter_start(void)
     CHECK(pthread_once(&once, start) == 0);
 }
 
-/* --- Closing --- */
+/* --- Destroying AIO contexts --- */
 
 static void *destroy(void *context)
 {
     thread_set_name("log-close");
-    (void)real_syscall()(SYS_io_destroy, (aio_context_t)context); /* Of libraft, and idle. */
+    /* Cannot fail: libraft passes a valid, idle context. */
+    (void)real_syscall()(SYS_io_destroy, (aio_context_t)context);
     return NULL;
 }
 
-/* False: it is to be destroyed by the caller. */
+/* Destroy @context on a new thread. Returns false if the caller must destroy it instead. */
 static bool destroy_later(aio_context_t context)
 {
     pthread_t thread;
 
-    if (pthread_create(&thread, NULL, destroy, (void *)context) != 0) { // NOLINT: a number.
+    if (pthread_create(&thread, NULL, destroy, (void *)context) != 0) { // NOLINT: int as pointer.
         return false;
     }
     CHECK(pthread_detach(thread) == 0);
     return true;
 }
 
-/* --- What libraft calls --- */
+/* --- Intercepting libraft's system calls --- */
 
-/* Has the kernel's clock moved on since this thread asked last? Each log has a thread. */
+/* True if the kernel's coarse clock has ticked since this thread's last call. The state is
+ * thread-local because each log is written from its own thread. */
 static bool is_new_tick(void)
 {
     static _Thread_local struct timespec last;
@@ -123,14 +125,14 @@ static bool is_new_tick(void)
     return is_new;
 }
 
-/* libraft also tries once whether a file system takes such writes; it does not wait for the end of
- * that by an event. */
+/* Distinguish log writes from libraft's one-time probe of the file system, which also uses
+ * RWF_NOWAIT but no eventfd. */
 static bool is_log_write(const struct iocb *request)
 {
     return (request->aio_rw_flags & RWF_NOWAIT) != 0 && (request->aio_flags & IOCB_FLAG_RESFD) != 0;
 }
 
-/* False: it is to be submitted by the caller. */
+/* Queue @request for the submitting thread. Returns false if the caller must submit it instead. */
 static bool hand_over(aio_context_t context, struct iocb *request)
 {
     bool has_room;
@@ -147,8 +149,9 @@ static bool hand_over(aio_context_t context, struct iocb *request)
     return has_room;
 }
 
-/* Weak, as tests define their own one, which makes disks fail. Like the C library's, it takes more
- * arguments than most callers give, which a sanitizer would mind. */
+/* Weak, so that tests can define their own syscall() to inject disk faults. Like the C
+ * library's, it reads more arguments than most callers pass, which AddressSanitizer would
+ * report. */
 __attribute__((weak, no_sanitize_address)) long syscall(long number, ...)
 {
     long arguments[ARGUMENTS];
@@ -160,14 +163,14 @@ __attribute__((weak, no_sanitize_address)) long syscall(long number, ...)
     }
     va_end(list);
 #ifdef HOLDFAST_THREAD_SANITIZER
-    /* libuv closes descriptors this way. Unless the sanitizer sees that, it reports a race with the
-     * next thread that gets the same number. */
+    /* libuv closes descriptors with syscall(). Call close(), which ThreadSanitizer intercepts,
+     * or it reports a race with the next thread that is given the same descriptor number. */
     if (number == SYS_close) {
         return close((int)arguments[0]);
     }
 #endif
     if (number == SYS_io_submit && arguments[1] == 1 && atomic_load(&is_running)) {
-        struct iocb *request = *(struct iocb **)arguments[2]; // NOLINT: what it is called with.
+        struct iocb *request = *(struct iocb **)arguments[2]; // NOLINT: really a pointer.
 
         if (is_log_write(request) && is_new_tick() &&
             hand_over((aio_context_t)arguments[0], request)) {

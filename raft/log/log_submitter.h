@@ -1,21 +1,21 @@
-/* Does in other threads what the consensus thread would wait for when libraft uses the log.
+/* Moves two of libraft's log operations that can block off the consensus thread.
  *
- * Writes: libraft asks for writes that never wait (RWF_NOWAIT). The kernel refuses such a write
- * when the file's time of change has to be set, which is so once in each tick of its clock, mostly
- * 4 ms. libraft then gives the write to libuv's pool, which costs four more wake-ups. Setting the
- * time takes microseconds, but it can wait for the file system's journal, and the consensus thread
- * must not: it would miss heartbeats while a disk hangs. So a thread of its own begins these
- * writes, and their ends are told to libraft as if it had begun them itself.
+ * Writes: libraft submits non-blocking writes (RWF_NOWAIT). The kernel rejects one if the file's
+ * timestamp must be updated, which happens once per clock tick (usually 4 ms). libraft then retries
+ * on libuv's pool, which costs four more wake-ups. Updating the timestamp takes microseconds, but
+ * may wait for the file system's journal, and the consensus thread would miss heartbeats while a
+ * disk hangs. So a dedicated thread submits these writes, and libraft receives their completion
+ * events as usual.
  *
- * Closing: when a file of the log is full, libraft ends its context for asynchronous writes
- * (io_destroy()), for which the kernel takes tens of milliseconds. Each end has a thread.
+ * Closing: when a segment is full, libraft destroys its AIO context (io_destroy()), which takes
+ * tens of milliseconds. Each such call runs on a new thread.
  *
- * libraft has no setting for either. So this module defines syscall() in the program, which the
- * dynamic linker prefers to the C library's, and through which libraft makes these calls. */
+ * libraft has no setting for either, but makes both calls through syscall(). This module defines
+ * its own syscall(), which the dynamic linker prefers to the C library's. */
 #ifndef HOLDFAST_RAFT_LOG_SUBMITTER_H
 #define HOLDFAST_RAFT_LOG_SUBMITTER_H
 
-/* From now on, for all logs of this process. It may be called again. */
+/* Enable the offloading for all logs of this process. Further calls have no effect. */
 void log_submitter_start(void);
 
 #endif

@@ -12,7 +12,7 @@
 #include "base/core/wire.h"
 #include "base/os/files.h"
 
-#define FRAME_BYTES 12U /* The size and the checksum. */
+#define FRAME_BYTES 12U /* Bytes around a record: its size and its checksum. */
 #define FILE_MODE   0600
 
 static enum status decode(struct slice bytes, const char *path, struct buffer *record,
@@ -23,7 +23,7 @@ static enum status decode(struct slice bytes, const char *path, struct buffer *r
     const struct slice found = wire_get_raw(&reader, size);
     const uint64_t checksum = wire_get_u64(&reader);
 
-    /* A crash interrupted the first write. */
+    /* An empty or zeroed file means that a crash interrupted the first write. */
     if (bytes.size == 0 || (!reader.failed && size == 0 && checksum == 0)) {
         return error_set(error, STATUS_NOT_FOUND, "\"%s\" is empty", path);
     }
@@ -44,7 +44,7 @@ enum status note_file_read(const char *path, struct buffer *record, struct error
         return files_error("open", path, error);
     }
     status = files_read(fd, 0, NOTE_FILE_BYTES + FRAME_BYTES, path, &bytes, error);
-    (void)close(fd); /* Only read. */
+    (void)close(fd); /* Nothing was written. */
     if (status == STATUS_OK) {
         status = decode(buffer_slice(&bytes), path, record, error);
     }
@@ -76,6 +76,6 @@ enum status note_file_write(const char *path, struct slice record, struct error 
     if (status == STATUS_OK && fdatasync(fd) != 0) {
         status = files_error("sync", path, error);
     }
-    (void)close(fd); /* It was synced. */
+    (void)close(fd); /* fdatasync() has already reported any write error. */
     return status == STATUS_OK && is_new ? files_sync_parent(path, error) : status;
 }

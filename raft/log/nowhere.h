@@ -1,4 +1,5 @@
-/* A transport for libraft's disk when there is no network: nobody connects, and nobody is there. */
+/* A stub transport, for using libraft's disk I/O without a network. It accepts no connections,
+ * and every attempt to connect fails. */
 #ifndef HOLDFAST_RAFT_NOWHERE_H
 #define HOLDFAST_RAFT_NOWHERE_H
 

@@ -1,7 +1,7 @@
-/* 1. reached_append() counts bytes as libraft does, to know which append begins a segment.
- * 2. on_written() notes that an append is on the disk.
- * 3. release() calls libraft back, in order. It stops at an append that begins a segment, until
- *    store() has written that index on another thread. */
+/* 1. reached_append() counts bytes as libraft does, to predict which append begins a segment.
+ * 2. on_written() marks an append as completed.
+ * 3. release() runs libraft's callbacks in order. It pauses at an append that begins a segment,
+ *    until store() has persisted that append's first index on another thread. */
 #include "raft/log/reached.h"
 
 #include <endian.h>
@@ -27,7 +27,7 @@ struct append {
     raft_io_append_cb cb;
     uint64_t first_index;
     uint64_t last_index;
-    bool must_be_noted; /* The file must reach first_index before libraft is called back. */
+    bool must_be_noted; /* Persist first_index in the file before calling libraft back. */
     bool is_written;
     int rv;
 };
@@ -36,15 +36,15 @@ struct reached {
     struct reached_options options;
     char *path;
     bool has_begun;
-    uint64_t next_index;    /* Of the next append. */
-    uint64_t written_index; /* The log on the disk ends here. */
-    uint64_t used_bytes;    /* Of the current segment; 0: the next append begins one. */
+    uint64_t next_index;    /* First index of the next append. */
+    uint64_t written_index; /* Last index known to be in the log on disk. */
+    uint64_t used_bytes;    /* Used in the current segment; 0 if the next append begins one. */
     struct queue appends;   /* Oldest first. */
     uv_work_t work;
     bool is_working;
 
-    pthread_mutex_t mutex; /* Guards what follows, and is held while the file is written. */
-    uint64_t wanted;       /* Changed only by the consensus thread. */
+    pthread_mutex_t mutex; /* Guards the fields below; held while the file is written. */
+    uint64_t wanted;       /* The index to persist. Only the consensus thread changes it. */
     uint64_t stored;
     struct error failure;
 };
@@ -64,8 +64,8 @@ enum status reached_read(const char *directory, uint64_t *index, struct error *e
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-/* It allocates nothing: the first malloc() of a thread of libuv's pool would add a heap, which
- * counts with up to 64 MiB towards a limit of data memory. */
+/* Must not allocate: the first malloc() on a thread of libuv's pool would create an arena, which
+ * counts as up to 64 MiB against the data memory limit. */
 static enum status write_index(const char *path, uint64_t index, struct error *error)
 {
     const uint64_t record = htole64(index);
@@ -82,7 +82,7 @@ enum status reached_write(const char *directory, uint64_t index, struct error *e
     return status;
 }
 
-/* Any thread. After a failure, the file is not written again. */
+/* Persist the wanted index if it has changed. Thread-safe. A failure is permanent. */
 static enum status store(struct reached *reached, struct error *error)
 {
     CHECK(pthread_mutex_lock(&reached->mutex) == 0);
@@ -102,7 +102,7 @@ static void want(struct reached *reached, uint64_t index)
     CHECK(pthread_mutex_unlock(&reached->mutex) == 0);
 }
 
-/* --- Raising --- */
+/* --- Raising the index --- */
 
 static void release(struct reached *reached);
 
@@ -118,10 +118,10 @@ static void on_worked(uv_work_t *work, int rv)
     struct reached *reached = work->data;
     struct error error;
 
-    CHECK(rv == 0); /* It is never canceled. */
+    CHECK(rv == 0); /* The work is never canceled. */
     if (store(reached, &error) != STATUS_OK) {
         reached->options.on_failure(reached->options.data, &error);
-        return; /* Nothing more is acknowledged. */
+        return; /* is_working stays set, so no further append is acknowledged. */
     }
     reached->is_working = false;
     release(reached);
@@ -152,7 +152,7 @@ static void release(struct reached *reached)
         if (append->rv == 0 && append->last_index > reached->written_index) {
             reached->written_index = append->last_index;
         }
-        append->cb(append->request, append->rv); /* It may add appends. */
+        append->cb(append->request, append->rv); /* The callback may queue more appends. */
         link = queue_next(&reached->appends, link);
         queue_remove(&append->link);
         free(append);
@@ -168,7 +168,8 @@ static void on_written(struct raft_io_append *real, int rv)
     release(append->reached);
 }
 
-/* As uvAppendEnqueueRequest() of libraft decides. */
+/* Predict whether this append begins a new segment, mirroring libraft's
+ * uvAppendEnqueueRequest(). */
 static bool begins_segment(struct reached *reached, const struct raft_entry entries[], unsigned n)
 {
     uint64_t bytes = LOG_BATCH_HEAD_BYTES + (uint64_t)n * LOG_BATCH_ENTRY_BYTES;
@@ -216,7 +217,7 @@ void reached_begin(struct reached *reached)
     }
 }
 
-/* --- Lowering --- */
+/* --- Lowering the index --- */
 
 enum status reached_continue_after(struct reached *reached, uint64_t last, struct error *error)
 {
@@ -224,7 +225,7 @@ enum status reached_continue_after(struct reached *reached, uint64_t last, struc
 
     reached->next_index = last + 1;
     if (!removes_entries) {
-        return STATUS_OK; /* libraft asks for that before each append. */
+        return STATUS_OK; /* The usual case: libraft "truncates" before every append. */
     }
     reached_end_segment(reached);
     for (struct link *link = queue_first(&reached->appends); link != NULL;
@@ -247,7 +248,7 @@ void reached_end_segment(struct reached *reached)
     reached->used_bytes = 0;
 }
 
-/* --- Life --- */
+/* --- Opening and closing --- */
 
 struct reached *reached_open(const struct reached_options *options)
 {

@@ -1,9 +1,9 @@
 /* RAFT_DIR/reached: an index that the log is known to reach. Without it, a missing last segment
  * would look like a shorter log.
  *
- * The index is raised to the first entry of each segment before libraft hears that this entry is
- * stored, so before it is acknowledged. It is lowered before the log is shortened. A thread of
- * libuv's pool raises it, so the consensus thread waits for the disk only to lower it. */
+ * The index is raised to the first entry of each segment before that entry's append callback runs,
+ * and so before the entry is acknowledged. It is lowered before the log is truncated. Raising runs
+ * on libuv's pool, so the consensus thread blocks on the disk only for lowering. */
 #ifndef HOLDFAST_RAFT_REACHED_H
 #define HOLDFAST_RAFT_REACHED_H
 
@@ -14,9 +14,10 @@
 
 #include "base/core/error.h"
 
-/* 0 without the file. STATUS_CORRUPT, STATUS_IO, STATUS_PERMISSION. */
+/* Read the index into *@index, which is 0 if the file is missing. Fails with STATUS_CORRUPT,
+ * STATUS_IO or STATUS_PERMISSION. */
 MUST_USE enum status reached_read(const char *directory, uint64_t *index, struct error *error);
-/* While no log is open in @directory. As note_file_write(). */
+/* Overwrite the index. No log may be open in @directory. Fails like note_file_write(). */
 MUST_USE enum status reached_write(const char *directory, uint64_t index, struct error *error);
 
 struct reached;
@@ -24,34 +25,36 @@ struct reached;
 struct reached_options {
     const char *directory;
     uv_loop_t *loop;
-    uint64_t index;         /* As the file has it. */
-    uint64_t segment_bytes; /* As libraft was told. */
-    /* What libraft put into its raft_io. */
+    uint64_t index;         /* The index that is currently in the file. */
+    uint64_t segment_bytes; /* The segment size that libraft is configured with. */
+    /* libraft's raft_io and its original append(), which reached_append() wraps. */
     struct raft_io *io;
     int (*append)(struct raft_io *io, struct raft_io_append *request,
                   const struct raft_entry entries[], unsigned n, raft_io_append_cb cb);
     void *data;
-    /* The file could not be written: the process must stop. Called from the loop. */
+    /* Called from the loop if the file could not be written. The process must then stop. */
     void (*on_failure)(void *data, const struct error *error);
 };
 
-/* The rest is for the consensus thread. Nothing is raised before reached_begin(). */
+/* Only the consensus thread may call the functions below. The index is not raised until
+ * reached_begin() is called. */
 struct reached *reached_open(const struct reached_options *options);
-/* The loop must be at its end. Accepts NULL. */
+/* Call it only after the loop has stopped. Accepts NULL. */
 void reached_close(struct reached *reached);
 
-/* The log was loaded, and ends at @index. */
+/* Call it after loading the log, with the log's last @index. */
 void reached_loaded(struct reached *reached, uint64_t index);
-/* The cluster's feature level allows the file. May be called again. */
+/* Start raising the index, once the cluster's feature level allows the file. Idempotent. */
 void reached_begin(struct reached *reached);
 
-/* In place of raft_io's append(). Callbacks keep their order. */
+/* Replaces raft_io's append(). Callbacks run in the order of the appends. */
 int reached_append(struct reached *reached, struct raft_io_append *request,
                    const struct raft_entry entries[], unsigned n, raft_io_append_cb cb);
-/* Before libraft may remove the entries after @last, and continues there. As note_file_write(). */
+/* Call it before libraft truncates the log after @last, or replaces it with a checkpoint at
+ * @last. Lowers the index synchronously if necessary. Fails like note_file_write(). */
 MUST_USE enum status reached_continue_after(struct reached *reached, uint64_t last,
                                             struct error *error);
-/* Before libraft stores a checkpoint, for which it closes the segment. */
+/* Call it before libraft stores a log checkpoint, because that closes the current segment. */
 void reached_end_segment(struct reached *reached);
 
 #endif

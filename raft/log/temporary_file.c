@@ -12,7 +12,7 @@
 
 #include "base/os/interposed.h"
 
-/* libraft removes what begins with "tmp-" when it starts, and leaves it alone otherwise. */
+/* libraft deletes files that begin with "tmp-" at startup, and ignores them while it runs. */
 #define NAME_PREFIX "tmp-checkpoint-"
 
 typedef int open_fn(uv_loop_t *loop, uv_fs_t *request, const char *path, int flags, int mode,
@@ -25,8 +25,8 @@ static open_fn *next_open(void)
     return (open_fn *)interposed_original(&found, "uv_fs_open");
 }
 
-/* A log checkpoint consists of two files, which are open at the same time: they take turns with two
- * names. What has the name from the time before is linked to its own by now, or given up. */
+/* A log checkpoint has two files open at once, so alternate between two names. A name can be
+ * reused, because its previous file has been linked to its final name or abandoned by then. */
 static int open_named(uv_fs_t *request, const char *directory, int flags, int mode)
 {
     static atomic_uint turn;
@@ -37,11 +37,11 @@ static int open_named(uv_fs_t *request, const char *directory, int flags, int mo
     if (length < 0 || (size_t)length >= sizeof path) {
         return UV_ENAMETOOLONG;
     }
-    (void)unlink(path); /* If it stays, it cannot be made. */
+    (void)unlink(path); /* If the old file remains, O_EXCL fails below. */
     return next_open()(NULL, request, path, (flags & ~O_TMPFILE) | O_CREAT | O_EXCL, mode, NULL);
 }
 
-/* As libuv's. */
+/* Overrides libuv's uv_fs_open(), adding a fallback for O_TMPFILE. */
 int uv_fs_open(uv_loop_t *loop, uv_fs_t *request, const char *path, int flags, int mode,
                uv_fs_cb cb)
 {
@@ -50,7 +50,7 @@ int uv_fs_open(uv_loop_t *loop, uv_fs_t *request, const char *path, int flags, i
     if (rv >= 0 || cb != NULL || (flags & O_TMPFILE) != O_TMPFILE) {
         return rv;
     }
-    /* File systems and versions of Linux refuse it with various errors. */
+    /* Fall back after any error, because the code for "unsupported" varies by system. */
     return open_named(request, path, flags, mode);
 }
 
@@ -78,15 +78,15 @@ enum status temporary_file_probe(const char *directory, struct error *error)
     if (fd < 0) {
         return fail(directory, "new files", -fd, error);
     }
-    (void)snprintf(open_file, sizeof open_file, "/proc/self/fd/%d", fd); /* Fits. */
+    (void)snprintf(open_file, sizeof open_file, "/proc/self/fd/%d", fd); /* Cannot be truncated. */
     if (snprintf(name, sizeof name, "%s/" NAME_PREFIX "probe", directory) >= (int)sizeof name) {
         number = ENAMETOOLONG;
     } else {
-        (void)unlink(name); /* Of a start that was cut off. */
+        (void)unlink(name); /* An interrupted start may have left this file. */
         if (linkat(AT_FDCWD, open_file, AT_FDCWD, name, AT_SYMLINK_FOLLOW) != 0) {
             number = errno;
         }
-        (void)unlink(name); /* libraft removes it if this fails. */
+        (void)unlink(name); /* If this fails, libraft removes the file at startup. */
     }
     (void)close(fd); /* Nothing was written. */
     if (number == 0) {
