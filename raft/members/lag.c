@@ -2,8 +2,8 @@
 
 #include "base/core/check.h"
 
-/* Marks are merged if they span at most this fraction of their age. Their number grows with the
- * logarithm of the uptime, and stays below LAG_MARKS for a thousand years. */
+/* Adjacent marks are merged if they span at most 1/RESOLUTION of their age. Their number then
+ * grows with the logarithm of the uptime, and stays below LAG_MARKS for a thousand years. */
 #define RESOLUTION 64u
 
 static void thin_out(struct lag_history *history, uint64_t now_ms)
@@ -60,8 +60,9 @@ void lag_judge(struct lag_readiness *readiness, uint64_t lag_ms, uint64_t silent
                uint64_t now_ms)
 {
     if (silent_ms >= LAG_UNREADY_MS) {
-        /* The entries that it missed will look new when it learns of them. Wait until it has had
-         * time to do so, and until they no longer count as current. */
+        /* Lag is measured from when this node learns of an entry, so missed entries will look
+         * fresh. Allow one LAG_CURRENT_MS to learn of them, and another for them to count as
+         * lag. */
         readiness->unknown_until_ms = now_ms + 2 * (uint64_t)LAG_CURRENT_MS;
     }
     if (lag_ms >= LAG_UNREADY_MS || now_ms < readiness->unknown_until_ms) {

@@ -3,7 +3,7 @@
 void level_age_see(struct level_age *age, unsigned level, uint64_t now_ms)
 {
     if (level == 0 || level == age->level) {
-        return; /* A member that is away is taken for what it was. */
+        return; /* An absent member is assumed to support the same level as before. */
     }
     age->is_from_start = age->is_new_cluster && age->level == 0;
     age->level = level;

@@ -1,7 +1,7 @@
-/* Since when all members know a feature level, as far as this node has heard: --feature-delay.
+/* Tracks how long all members have supported a feature level, for --feature-delay. Pure functions.
  *
- * Each node follows that, whoever leads, so a new leader does not begin anew. A node that starts
- * does: it cannot know what the others ran before. Pure. */
+ * Every node tracks this, not only the leader, so an election does not restart the delay. A node's
+ * restart does, because the node cannot know which versions the others ran before. */
 #ifndef HOLDFAST_RAFT_LEVEL_AGE_H
 #define HOLDFAST_RAFT_LEVEL_AGE_H
 
@@ -9,17 +9,17 @@
 #include <stdint.h>
 
 struct level_age {
-    bool is_new_cluster; /* Set once: what its first members know, they have always known. */
+    bool is_new_cluster; /* Set by the owner. If true, the first level seen needs no delay. */
     /* Private. */
-    unsigned level; /* That all know; 0: nobody has said. */
+    unsigned level; /* Highest level that all members support; 0 if not known yet. */
     uint64_t since_ms;
     bool is_from_start;
 };
 
-/* All members know @level now; 0: not all have said what they know. */
+/* Record that all members currently support @level. Pass 0 if some member's level is unknown. */
 void level_age_see(struct level_age *age, unsigned level, uint64_t now_ms);
 
-/* Have all known @level for @delay_ms? */
+/* True if all members have supported @level for at least @delay_ms. */
 bool level_age_is_over(const struct level_age *age, unsigned level, uint64_t delay_ms,
                        uint64_t now_ms);
 

@@ -1,15 +1,16 @@
-/* May a new node take the place of the member that has its name (--replace-lost)? Only if that one
- * is lost, as far as anybody can know, and nothing else happens to the voters. */
+/* Decides whether a new node may replace the member with the same name (--replace-lost). That
+ * member must appear to be lost, and no other permanent member may await removal or promotion. */
 #include <stdio.h>
 
 #include "raft/members/membership.h"
 
-/* A process that restarts, or a machine, is back by then. */
+/* Default silence after which a member is lost; long enough for a process or machine to restart. */
 #define LOST_MS 30000u
-/* A new leader may have been cut off itself until now, and hears those that are there by then. */
+/* A new leader waits this long to hear from live members, as it may have been partitioned
+ * itself. */
 #define LED_MS 5000u
 
-/* Has this member not yet the role that it is to have, or is it not out yet? */
+/* True if @member is permanent, and is waiting to be removed or promoted to voter. */
 static bool is_changing(const struct membership_table *table,
                         const struct membership_member *member)
 {
@@ -22,7 +23,7 @@ static bool is_changing(const struct membership_table *table,
            (row != NULL && row->wanted == MEMBER_VOTER && member->role != NODE_ROLE_VOTER);
 }
 
-/* Anyone but @id; NULL: nobody. */
+/* Find a member other than @id with a pending change; NULL if there is none. */
 static const struct membership_member *
 find_changing(const struct membership_table *table, const struct membership_view *view, uint64_t id)
 {
@@ -43,7 +44,8 @@ bool membership_is_lost(const struct membership_table *table, const struct membe
     char missing[LIMIT_NAME_BYTES + 64];
 
     if (member == NULL) {
-        (void)snprintf(text, size, "member \"%s\" is still being added", row->name); /* Fits. */
+        /* Cannot be truncated. */
+        (void)snprintf(text, size, "member \"%s\" is still being added", row->name);
         return false;
     }
     if (member->is_well || member->unheard_ms < lost_ms || member->silent_ms < LED_MS) {
@@ -51,13 +53,13 @@ bool membership_is_lost(const struct membership_table *table, const struct membe
             text, size,
             "member \"%s\" already exists, and was added or last seen less than %u s ago: a new "
             "node can replace it only after it has been unreachable for that long",
-            row->name, (unsigned)(lost_ms / 1000)); /* Fits. */
+            row->name, (unsigned)(lost_ms / 1000)); /* Cannot be truncated. */
         return false;
     }
     if (other != NULL) {
         membership_describe(table, view, other, missing, sizeof missing);
         (void)snprintf(text, size, "another member is being replaced or changed: %s",
-                       missing); /* Fits. */
+                       missing); /* Cannot be truncated. */
         return false;
     }
     return true;

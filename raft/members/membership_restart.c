@@ -1,9 +1,8 @@
-/* Whose turn it is to restart: nodes that are restarted or upgraded by themselves take one turn
- * after the other.
+/* Decides which member may restart, so that automated restarts and upgrades run one at a time.
  *
- * A member has its turn while it is drained, which its next process ends. The leader decides by the
- * table of members, and nothing else that it has proposed for that table is under way then; a new
- * leader has first executed what earlier ones proposed. So no two members get a turn together. */
+ * A member holds the turn while it is drained, and its next process clears that flag. The leader
+ * decides from the member table, while none of its other proposals for that table is pending; a new
+ * leader first executes those of earlier leaders. So two members never hold the turn at once. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -44,7 +43,7 @@ bool membership_may_restart(const struct membership_table *table,
             (void)snprintf(text, size,
                            "waiting for %s, which is drained until it is restarted, or until you "
                            "run \"holdfast drain %s --undo\"",
-                           row->name, row->name); /* Fits. */
+                           row->name, row->name); /* Cannot be truncated. */
             return false;
         }
     }
@@ -54,7 +53,7 @@ bool membership_may_restart(const struct membership_table *table,
         if (member->id != id && member->role == NODE_ROLE_VOTER &&
             (!member->is_well || !membership_has_caught_up(view, member))) {
             membership_describe(table, view, member, missing, sizeof missing);
-            (void)snprintf(text, size, "waiting for this voter: %s", missing); /* Fits. */
+            (void)snprintf(text, size, "waiting for this voter: %s", missing); /* Not truncated. */
             return false;
         }
     }

@@ -1,11 +1,12 @@
-/* Temporary members (--temporary): which of them the leader removes by itself, and when a new node
- * has to wait for that. */
+/* Temporary members (--temporary): decides which of them the leader removes automatically, and
+ * when a new node must wait for such a removal. */
 #include <stdio.h>
 #include <string.h>
 
 #include "raft/members/membership.h"
 
-/* A new leader may have been cut off until now. It has heard all that run by this time. */
+/* A new leader waits this long to hear from live members, as it may have been partitioned
+ * itself. */
 #define LED_MS 30000U
 
 bool membership_is_temporary(const struct membership_table *table, uint64_t id)
@@ -54,7 +55,7 @@ static bool clashes(const struct membership_row *row, const struct member_change
            strcmp(row->api_address, change->api_address) == 0;
 }
 
-/* A node that replaces a lost member takes the place of that one. */
+/* True if the table is full. A node that replaces a lost member reuses that member's slot. */
 static bool lacks_place(const struct membership_table *table, const struct member_change *change)
 {
     return table->n_rows >= LIMIT_MEMBERS && membership_find_name(table, change->name) == NULL;
@@ -74,7 +75,7 @@ uint64_t membership_find_displaced(const struct membership_table *table,
             continue;
         }
         if (strcmp(row->peer_address, change->peer_address) == 0) {
-            return row->id; /* Another node answers there now. */
+            return row->id; /* The new node has answered at this member's address. */
         }
         if (member == NULL || !membership_is_gone(table, member)) {
             continue;
@@ -116,7 +117,7 @@ bool membership_waits_for_temporary(const struct membership_table *table,
             (void)snprintf(text, size,
                            "temporary member \"%s\" has that name or address: the new node will "
                            "replace it once it has been unreachable for %u s",
-                           row->name, MEMBERSHIP_GONE_MS / 1000); /* Fits. */
+                           row->name, MEMBERSHIP_GONE_MS / 1000); /* Cannot be truncated. */
             return true;
         }
     }
@@ -124,7 +125,7 @@ bool membership_waits_for_temporary(const struct membership_table *table,
         (void)snprintf(text, size,
                        "the cluster has reached its limit of %u members: the new node will be "
                        "added when a temporary member stops",
-                       LIMIT_MEMBERS); /* Fits. */
+                       LIMIT_MEMBERS); /* Cannot be truncated. */
         return true;
     }
     return false;

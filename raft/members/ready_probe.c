@@ -22,7 +22,7 @@ static enum status check_answer(const struct exchange_answer *answer, struct err
     return is_ready ? STATUS_OK : error_set(error, STATUS_IO, "it is not a Holdfast API");
 }
 
-/* With a zeroed @ca, it trusts the system's certificates. */
+/* Request /readyz, trusting the certificates in @ca, or the system's if @ca is zeroed. */
 static enum status ask(struct ready_probe *probe, struct slice ca, struct error *error)
 {
     char member[HEX_NUMBER_BYTES];

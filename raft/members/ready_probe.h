@@ -1,5 +1,5 @@
-/* Asks a node's API whether it is ready, for a process that is not part of its cluster. It waits
- * for the network. */
+/* Checks a node's /readyz from a process that is not part of the node's cluster. Blocks on
+ * network I/O. */
 #ifndef HOLDFAST_RAFT_READY_PROBE_H
 #define HOLDFAST_RAFT_READY_PROBE_H
 
@@ -7,16 +7,16 @@
 
 struct ready_probe {
     struct address node;
-    const char *authority;  /* A key file whose certificates are trusted too. It may be missing. */
-    const char *cluster_id; /* Or NULL. */
-    uint64_t member_id;     /* With @cluster_id; 0: unknown. */
+    const char *authority;  /* Path of an authority.pem to trust too; it may be missing. */
+    const char *cluster_id; /* The cluster to compare with, or NULL. */
+    uint64_t member_id;     /* Only used with @cluster_id; 0 if unknown. */
     unsigned timeout_ms;
-    /* Filled in. */
+    /* Results, set by ready_probe_run(). */
     bool is_same_cluster; /* The node belongs to @cluster_id, and has not removed @member_id. */
-    bool is_untrusted;    /* It has TLS, with a certificate that is not trusted. */
+    bool is_untrusted;    /* The node uses TLS with a certificate that is not trusted. */
 };
 
-/* STATUS_OK only if a Holdfast node has answered that it is ready. */
+/* Returns STATUS_OK only if a Holdfast node responded that it is ready. */
 MUST_USE enum status ready_probe_run(struct ready_probe *probe, struct error *error);
 
 #endif

@@ -11,7 +11,7 @@
 #include "raft/members/writers.h"
 #include "raft/model/member_name.h"
 
-/* A restart or an election takes less, and is nobody's business. */
+/* Warn only about outages this long, so that an ordinary restart or election causes no warning. */
 #define PATIENCE_MS 5000u
 #define MIB         (1u << 20)
 
@@ -19,7 +19,7 @@ struct search {
     const struct node_status *status;
     struct warning *list;
     unsigned n;
-    bool has_majority; /* Of the voters is heard. */
+    bool has_majority; /* This node is in contact with a majority of the voters. */
 };
 
 __attribute__((format(printf, 4, 5))) static void add(struct search *search, enum warning_kind kind,
@@ -31,7 +31,7 @@ __attribute__((format(printf, 4, 5))) static void add(struct search *search, enu
     warning->kind = kind;
     warning->member = member;
     va_start(arguments, format);
-    (void)vsnprintf(warning->text, sizeof warning->text, format, arguments); /* Cut is fine. */
+    (void)vsnprintf(warning->text, sizeof warning->text, format, arguments); /* May be truncated. */
     va_end(arguments);
 }
 
@@ -42,7 +42,7 @@ static const char *name_of(const struct node_member *member, char text[MEMBER_NA
     return member->name[0] != '\0' ? member->name : member_name(member->id, text);
 }
 
-/* Nobody is silent for longer than this node has listened for it. */
+/* Time since the member's last contact, capped at how long this node has been watching it. */
 static uint64_t silent_ms(const struct node_member *member)
 {
     return member->last_contact_ms < member->watched_ms ? member->last_contact_ms
@@ -70,7 +70,8 @@ static bool has_moved(const struct node_status *status)
            strcmp(status->peer_address, own_address(status)) != 0;
 }
 
-/* Who gets the vote of @dead by itself, as in membership_find_dead(); NULL: somebody has to act. */
+/* The standby that will automatically replace the voter @dead, as in membership_find_dead().
+ * Returns NULL if there is none, so that an operator must act. */
 static const struct node_member *find_successor(const struct node_status *status,
                                                 const struct node_member *dead)
 {
@@ -138,7 +139,7 @@ static void look_at_silence(struct search *search, const struct node_member *mem
     }
 }
 
-/* The alarm ends a quarter above the floor, see agreement_watch.c. */
+/* The disk alarm only clears at 25% above the floor; see agreement_watch.c. */
 static void look_at_disk(struct search *search, const struct node_member *member)
 {
     uint64_t floor = search->status->free_disk_floor_bytes;
@@ -162,9 +163,9 @@ static void look_at_disk(struct search *search, const struct node_member *member
 static void look_at_member(struct search *search, const struct node_member *member)
 {
     if (member->is_leaving || (member->is_temporary && is_silent(search->status, member))) {
-        return; /* It is to go. */
+        return; /* The member is about to be removed. */
     }
-    if (member->trouble.has_diverged) { /* A restart would not help. */
+    if (member->trouble.has_diverged) { /* Check this before silence: a restart would not help. */
         add(search, WARNING_DIVERGED, member->id,
             "%s has another history, and may have the only copy of acknowledged writes. Save its "
             "directory, then replace it, or recover it instead of this cluster (holdfast recover)",
@@ -219,7 +220,7 @@ static void append_name(char *text, size_t size, const char *name)
     size_t used = strlen(text);
 
     (void)snprintf(text + used, size - used, "%s%s", used == 0 ? "" : ", ",
-                   name); /* Cut is fine. */
+                   name); /* May be truncated. */
 }
 
 static void look_at_voters(struct search *search)
@@ -264,7 +265,7 @@ static void look_at_voters(struct search *search)
     }
 }
 
-/* With @zone NULL, it counts all voters. */
+/* Count the voters in @zone, or all voters if @zone is NULL. */
 static unsigned count_voters(const struct node_status *status, const char *zone)
 {
     unsigned n = 0;
@@ -277,7 +278,7 @@ static unsigned count_voters(const struct node_status *status, const char *zone)
     return n;
 }
 
-/* A standby that may vote, in a zone that has fewer than @most voters; or NULL. */
+/* Find a standby that could be promoted, in a zone with fewer than @most voters; NULL if none. */
 static const struct node_member *find_standby_elsewhere(const struct node_status *status,
                                                         unsigned most)
 {
@@ -293,7 +294,7 @@ static const struct node_member *find_standby_elsewhere(const struct node_status
     return NULL;
 }
 
-/* Warn only if one exchange of roles lets the cluster survive the loss of any zone. */
+/* Warn only if swapping one voter with a standby would let the cluster survive losing any zone. */
 static void look_at_zones(struct search *search)
 {
     const struct node_status *status = search->status;
@@ -350,7 +351,8 @@ static void look_at_states(struct search *search)
     }
 }
 
-/* Fill in the names of the members that lack a target that another one has. False: none does. */
+/* List in @names the members that lack an archive or mirror (@kind) that another member has.
+ * Returns false if there are none. */
 static bool find_lacking(const struct node_status *status, enum target_kind kind, char *names,
                          size_t size)
 {
@@ -400,7 +402,7 @@ static void look_at_schedules(struct search *search)
     }
 }
 
-/* A new member does not list itself yet. */
+/* This node is checked separately, because a new member is not in its own member list yet. */
 static bool is_waiting_for_state(const struct node_status *status, uint64_t id)
 {
     if (id == status->id) {
@@ -439,7 +441,7 @@ static void look_at_doubt(struct search *search, uint64_t id, const char *name, 
               "directory accepts the possible loss of writes");
 }
 
-/* What a node does about the damage that it has found. */
+/* Describe how a node is handling the damage that it has found. */
 static const char *describe_repair(const struct node_status *status,
                                    const struct node_member *member,
                                    const struct member_trouble *trouble)
@@ -528,7 +530,7 @@ static void look_at_initial_cluster(struct search *search)
 
 #define SPAN_BYTES 32
 
-/* The length of @ms, rounded, in the largest unit of which it has two. */
+/* Format the absolute value of @ms, rounded, in the largest unit that gives at least 2. */
 static const char *span_of(int64_t ms, char text[SPAN_BYTES])
 {
     static const struct {
@@ -541,7 +543,7 @@ static const char *span_of(int64_t ms, char text[SPAN_BYTES])
         i++;
     }
     (void)snprintf(text, SPAN_BYTES, "%lld %s", (llabs(ms) + units[i].ms / 2) / units[i].ms,
-                   units[i].name); /* Fits. */
+                   units[i].name); /* Cannot be truncated. */
     return text;
 }
 
@@ -593,7 +595,7 @@ static void look_at_clocks(struct search *search)
         n_ahead += is_voter && status->members[i].clock_offset_ms > NODE_CLOCK_OFFSET_WARNING_MS;
     }
     if (n_ahead > n_voters / 2) {
-        return; /* After a sleep, the majority clock follows within two seconds. */
+        return; /* Transient after a suspend: the majority clock catches up within two seconds. */
     }
     for (unsigned i = 0; i < status->n_members; i++) {
         const struct node_member *member = &status->members[i];
@@ -660,10 +662,10 @@ const char *warning_code(enum warning_kind kind)
     return codes[kind];
 }
 
-/* --- The log --- */
+/* --- Logging --- */
 
-/* What is over is told only if it is good news: a member that has become silent has no more space
- * than before. */
+/* Log that a warning has ended, but only if the problem is really solved. For example, a disk
+ * warning also disappears when the member falls silent. */
 static void tell_end(const struct node_status *status, enum warning_kind kind, uint64_t id)
 {
     for (unsigned i = 0; i < status->n_members; i++) {
@@ -699,7 +701,7 @@ static void tell_end(const struct node_status *status, enum warning_kind kind, u
     }
 }
 
-/* When it was told last; 0: it was not. */
+/* When @warning was last logged; 0 if it has not been. */
 static uint64_t told_ms(const struct warnings_log *log, const struct warning *warning)
 {
     for (unsigned i = 0; i < log->n; i++) {

@@ -7,7 +7,7 @@
 #include "raft/members/lag.h"
 #include "storage/schema/feature.h"
 
-/* The report of a member that was silent for longer is out of date. */
+/* After this much silence, a member's last report is considered stale. */
 #define HEARD_MS 5000u
 
 uint64_t writers_target_id(enum target_kind kind, const char *url)
@@ -25,7 +25,7 @@ const struct shared_target *writers_find(const struct node_member *member, uint6
     return NULL;
 }
 
-/* --- Who writes --- */
+/* --- Choosing the writer --- */
 
 enum rank { RANK_FOLLOWER, RANK_LEADER, RANK_UNHEALTHY, RANK_UNABLE };
 
@@ -34,7 +34,7 @@ static bool is_heard(const struct node_member *member)
     return member->last_contact_ms < HEARD_MS;
 }
 
-/* The archive would lack what its writer lacks, without reporting any lag. */
+/* Avoid a lagging writer: the archive would miss the same entries, without reporting any lag. */
 static bool is_far_behind(const struct node_status *status, const struct node_member *member)
 {
     return status->feature_level >= FEATURE_LEVEL_CURRENT_WRITERS &&
@@ -68,7 +68,8 @@ static bool is_preferred(const struct node_status *status, const struct node_mem
     return member->id < other->id;
 }
 
-/* A program before feature level 3 reports no targets, and writes only if it is this member. */
+/* The preferred writer, regardless of which targets it has. Versions before feature level 3
+ * report no targets, and write only if they are this member. */
 static const struct node_member *first_of_all(const struct node_status *status)
 {
     const struct node_member *first = NULL;
@@ -126,8 +127,8 @@ const struct node_member *writers_current(const struct node_status *status, uint
 
 /* --- Lag --- */
 
-/* Members that do not write look at a target only now and then, so those that know its furthest
- * position are right. False: no member that has the target is heard. */
+/* Set *@lag_ms from the report with the furthest position, because members that do not write to
+ * a target check it only occasionally. Returns false if no member with the target is in contact. */
 static bool find_reported_lag(const struct node_status *status, uint64_t id, uint64_t *lag_ms)
 {
     const struct shared_target *best = NULL;
@@ -147,7 +148,8 @@ static bool find_reported_lag(const struct node_status *status, uint64_t id, uin
     return best != NULL;
 }
 
-/* Nobody has written to the target since the last member that has it fell silent. */
+/* Estimate the lag of a target whose members are all silent, assuming that nothing has been
+ * written to it since the last contact with one of them. */
 static uint64_t abandoned_lag_ms(const struct node_status *status, uint64_t id)
 {
     const struct node_member *last = NULL;

@@ -1,28 +1,29 @@
-/* Which member writes to a shared repository or to the mirror, and how far these are behind.
+/* Chooses which member writes to each target (a shared repository or the mirror), and computes how
+ * far the targets lag.
  *
- * Each node decides from what the members report (struct member_duties). It does no harm if two
- * nodes choose themselves for a while. Pure. */
+ * Each node decides on its own, from the members' reports (struct member_duties). It is harmless if
+ * two nodes choose themselves for a while. Pure functions. */
 #ifndef HOLDFAST_RAFT_WRITERS_H
 #define HOLDFAST_RAFT_WRITERS_H
 
 #include "raft/model/status.h"
 
-/* The id of the repository or mirror at @url, which has no secrets in it. */
+/* The id of the repository or mirror at @url. The URL must not contain secrets. */
 uint64_t writers_target_id(enum target_kind kind, const char *url);
 
-/* What @member reports about the target @id; NULL: it does not have it, or reports nothing. */
+/* The report of @member about the target @id; NULL if it lacks the target or has not reported. */
 const struct shared_target *writers_find(const struct node_member *member, uint64_t id);
 
-/* The member that should write to the target @id; NULL: none can. */
+/* The member that should write to the target @id; NULL if no member can. */
 const struct node_member *writers_chosen(const struct node_status *status, uint64_t id);
 
-/* The same, unless that member fails and another one writes in its place. */
+/* Like writers_chosen(), but if that member is not writing and another is, returns the other. */
 const struct node_member *writers_current(const struct node_status *status, uint64_t id);
 
 /* The largest lag of all targets of @kind that any member has. */
 uint64_t writers_lag_ms(const struct node_status *status, enum target_kind kind);
 
-/* Does another member have a target of @kind that @member lacks? */
+/* True if another member has a target of @kind that @member lacks. */
 bool writers_lacks_target(const struct node_status *status, const struct node_member *member,
                           enum target_kind kind);
 
