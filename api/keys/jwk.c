@@ -11,7 +11,7 @@
 #include "base/core/check.h"
 #include "base/text/base64.h"
 
-#define MIN_RSA_BITS 2048 /* RFC 7518, 3.3 */
+#define MIN_RSA_BITS 2048 /* The minimum that RFC 7518, 3.3 requires. */
 #define MAX_RSA_BITS 8192
 #define MAX_E_BYTES  8
 

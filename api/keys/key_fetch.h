@@ -12,7 +12,7 @@
 struct key_fetch {
     const char *url;
     unsigned timeout_ms;
-    atomic_bool is_canceled; /* Another thread may set it; that takes effect within a second. */
+    atomic_bool is_canceled; /* Another thread may set this to abort the fetch within a second. */
     unsigned max_age_s;      /* Output: the max-age of Cache-Control; 0 if there is none. */
 };
 
