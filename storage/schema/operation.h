@@ -1,8 +1,8 @@
-/* One operation of a command: its fields, and the table of all kinds of them.
+/* The operations that make up a command: their fields, and the table of all operation kinds.
  *
- * A row of OPERATION_LIST is what the whole program knows of a kind. Adding one takes its row, the
- * function that executes it, and the handler that makes it from a request; storage/README.md
- * shows it. Pure, any thread. */
+ * Each kind is defined by one row of OPERATION_LIST. A new kind needs that row, a function that
+ * executes it, and a handler that builds it from a request; see storage/README.md. Pure, any
+ * thread. */
 #ifndef HOLDFAST_STORAGE_OPERATION_H
 #define HOLDFAST_STORAGE_OPERATION_H
 
@@ -16,13 +16,12 @@
 
 /* X(number, name, level, scope, growth, body, execute)
  *
- *   number    in the log and between nodes, 1 to 127: never change or reuse one
- *   level     the feature level that brought it (feature.h): refused in a cluster below it
- *   scope     IN_NAMESPACE, or OF_CLUSTER: the command names no namespace
- *   growth    ADDS to what is stored, so that a full disk refuses it, or KEEPS it as it is or less
- *   body      the form of its fields: operation_body_... in operation_codec.h
- *   execute   the function that executes it (storage/state/execution.h)
- */
+ *   number    1 to 127; stored in the log and sent between nodes, so never change or reuse one
+ *   level     the feature level that added the kind (feature.h); rejected below that level
+ *   scope     IN_NAMESPACE, or OF_CLUSTER if the command names no namespace
+ *   growth    ADDS if the operation is rejected when a disk is full, KEEPS if it is still allowed
+ *   body      the codec for its fields: operation_body_... in operation_codec.h
+ *   execute   the function that executes it (storage/state/execution.h) */
 #define OPERATION_LIST(X) NOUN_OPERATION_LIST(X) TASK_OPERATION_LIST(X) IMPORT_OPERATION_LIST(X)
 
 /* Executed in storage/nouns. */
@@ -47,22 +46,22 @@
     X(25, SESSION_GET, 2, IN_NAMESPACE, KEEPS, session, execute_session_get)                       \
     X(41, SESSION_CLAIM, 2, IN_NAMESPACE, KEEPS, claim, execute_session_claim)                     \
     X(42, SESSION_RELEASE, 2, IN_NAMESPACE, KEEPS, claim, execute_session_release)                 \
-    /* All that belongs to a user. */                                                              \
+    /* Erasure of all data of one user. */                                                         \
     X(47, USER_ERASE, 2, IN_NAMESPACE, KEEPS, erasure, execute_user_erase)                         \
     /* Namespaces. */                                                                              \
     X(14, NAMESPACE_PUT, 1, OF_CLUSTER, ADDS, namespace, execute_namespace_put)                    \
     X(15, NAMESPACE_PATCH, 1, OF_CLUSTER, ADDS, namespace, execute_namespace_patch)                \
     X(16, NAMESPACE_DELETE, 1, OF_CLUSTER, KEEPS, namespace, execute_namespace_delete)             \
-    /* Tokens. One that leaked can be replaced when disks are full, too. */                        \
+    /* Tokens. KEEPS, so that a leaked token can be replaced even when disks are full. */          \
     X(48, TOKEN_PUT, 2, OF_CLUSTER, KEEPS, token, execute_token_write)                             \
     X(49, TOKEN_PATCH, 2, OF_CLUSTER, KEEPS, token, execute_token_write)                           \
     X(50, TOKEN_DELETE, 2, OF_CLUSTER, KEEPS, token, execute_token_delete)                         \
-    /* Issuers. Users must not be locked out because their keys change while disks are full. */    \
+    /* Issuers. KEEPS, so that a key rotation on full disks does not lock users out. */            \
     X(51, ISSUER_PUT, 2, OF_CLUSTER, KEEPS, issuer, execute_issuer_put)                            \
     X(52, ISSUER_PATCH, 2, OF_CLUSTER, KEEPS, issuer, execute_issuer_patch)                        \
     X(53, ISSUER_DELETE, 2, OF_CLUSTER, KEEPS, issuer, execute_issuer_delete)                      \
-    /* The cluster's own; no client can send these. A full cluster has to be repaired all the      \
-     * same, so members do not count as adding. */                                                 \
+    /* Internal operations, which clients cannot send. Member changes are KEEPS, so that a         \
+     * cluster with full disks can still be repaired. */                                           \
     X(17, MEMBER_PUT, 1, OF_CLUSTER, KEEPS, member, execute_member_put)                            \
     X(18, MAINTAIN, 1, OF_CLUSTER, KEEPS, maintain, execute_maintain)                              \
     X(19, MEMBER_ADD, 1, OF_CLUSTER, KEEPS, member, execute_member_add)                            \
@@ -96,7 +95,7 @@
     X(44, SCHEDULE_PATCH, 2, IN_NAMESPACE, ADDS, schedule, execute_schedule_patch)                 \
     X(45, SCHEDULE_DELETE, 2, IN_NAMESPACE, KEEPS, schedule, execute_schedule_delete)              \
     X(46, SCHEDULES_RUN, 2, OF_CLUSTER, KEEPS, runs, execute_schedules_run)                        \
-    /* The cluster's own. */                                                                       \
+    /* Internal operation, which clients cannot send. */                                           \
     X(40, LEASES_END, 2, OF_CLUSTER, KEEPS, leases, execute_leases_end)
 
 /* Executed in storage/import. */
@@ -113,10 +112,10 @@ enum operation_kind {
 #undef OPERATION_NUMBER
 };
 
-/* A time-to-live as a request gives it. Stored: never change or reuse a number. */
+/* How a request specifies a time-to-live. Stored: never change or reuse a number. */
 enum ttl_kind {
-    TTL_ABSENT = 0, /* Not mentioned: PUT clears it, PATCH and touch renew the stored one. */
-    TTL_CLEAR = 1,  /* null: from now on none. */
+    TTL_ABSENT = 0, /* Omitted: PUT clears the TTL; PATCH and touch renew the stored TTL. */
+    TTL_CLEAR = 1,  /* The request has null, which removes the TTL. */
     TTL_SET = 2
 };
 
@@ -127,12 +126,12 @@ struct ttl {
 
 /* Stored: never change or reuse a number. */
 enum content_kind { CONTENT_JSON = 0, CONTENT_BYTES = 1 };
-/* The types of both. Records of items leave them out, so they never change either. */
+/* Default content types. Item records omit them, so these strings must never change. */
 #define CONTENT_JSON_TYPE  "application/json"
 #define CONTENT_BYTES_TYPE "application/octet-stream"
 
-/* A field of a session: absent, null (reset to its default) or given. Stored: never change or
- * reuse a number. */
+/* Whether a request omits a field, resets it to its default with null, or sets a value. Stored:
+ * never change or reuse a number. */
 enum field_kind { FIELD_ABSENT = 0, FIELD_NULL = 1, FIELD_SET = 2 };
 
 struct text_field {
@@ -150,8 +149,8 @@ enum session_status {
 /* Stored: never change or reuse a number. */
 enum write_policy { WRITE_POLICY_ANY = 0, WRITE_POLICY_OWNER = 1 };
 
-/* The client's fields of a session. With PUT, FIELD_ABSENT and FIELD_NULL both mean the default;
- * with PATCH, metadata and state are merge patches (RFC 7396). */
+/* The session fields that a client can set. With PUT, FIELD_ABSENT and FIELD_NULL both select
+ * the default. With PATCH, metadata and state are merge patches (RFC 7396). */
 struct session_fields {
     struct text_field agent_id;
     struct text_field user_id;
@@ -167,49 +166,49 @@ struct session_fields {
 };
 
 struct new_event {
-    struct slice id; /* Empty: none. All events of an append have one, or none has. */
+    struct slice id; /* May be empty. In one append, either all events have an id or none has. */
     struct slice type;
-    struct slice data; /* JSON, or its frames (storage/state/event_frames.h). */
-    /* If the data is compressed: its size and new_event_hash() before that. Else 0. */
+    struct slice data; /* JSON, or compressed frames (storage/state/event_frames.h). */
+    /* Size and new_event_hash() of the data before compression; 0 if it is not compressed. */
     uint32_t plain_bytes;
     uint64_t plain_hash[2];
 };
 
-/* The hash of the type and the plain data, by which a repeated event is recognized. */
+/* Hash the event's type and uncompressed data. The hash is used to detect repeated events. */
 void new_event_hash(const struct new_event *event, uint64_t hash[2]);
 
 struct item_operation {
     struct slice key; /* With DELETE_PREFIX: the prefix. */
-    struct slice
-        value; /* PUT: the bytes as sent. PATCH: a JSON merge patch. ADD: a whole number. */
+    /* PUT: the bytes as sent. PATCH: a JSON merge patch. ADD: an integer. */
+    struct slice value;
     enum content_kind content;
-    struct slice content_type; /* PUT, when bytes: what GET answers. */
+    struct slice content_type; /* PUT with CONTENT_BYTES: the type that GET will return. */
     struct ttl ttl;
-    struct text_field user_id; /* FIELD_SET by ?user_id=. */
+    struct text_field user_id; /* FIELD_SET if the request has ?user_id=. */
 };
 
 struct session_operation {
     struct slice id;
-    struct session_fields fields; /* PUT, PATCH; TOUCH uses only ttl. */
-    bool server_made_id;          /* POST: the answer is 201 with Location. */
+    struct session_fields fields; /* For PUT and PATCH. TOUCH uses only fields.ttl. */
+    bool server_made_id;          /* True for POST, whose response is 201 with Location. */
 };
 
 struct append_operation {
     struct slice session_id;
     uint32_t n_events;
-    struct new_event *events; /* Owned by who filled the struct; see command_close(). */
+    struct new_event *events; /* Owned by the creator of this struct; see command_close(). */
     bool has_expected_seq;
     uint64_t expected_seq;
     bool has_truncate_after;
     uint64_t truncate_after;
-    struct slice state_patch; /* JSON object; empty: none. */
+    struct slice state_patch; /* JSON merge patch for the session's state; may be empty. */
     bool has_create;
     struct session_fields create;
 };
 
 struct trim_operation {
     struct slice session_id;
-    bool is_rewind; /* ?after_seq=, else ?before_seq=. */
+    bool is_rewind; /* True for ?after_seq=, false for ?before_seq=. */
     uint64_t seq;
     bool has_expected_seq;
     uint64_t expected_seq;
@@ -218,7 +217,7 @@ struct trim_operation {
 /* Stored: never change or reuse a number. */
 enum namespace_mode {
     NAMESPACE_OPEN = 0,
-    NAMESPACE_READ_ONLY = 1, /* Execution refuses the writes of clients. */
+    NAMESPACE_READ_ONLY = 1, /* Client writes are rejected during execution. */
     NAMESPACE_IMPORTING = 2, /* Closed to clients. Only an import sets this mode. */
     NAMESPACE_MODES
 };
@@ -226,55 +225,56 @@ enum namespace_mode {
 struct namespace_operation {
     struct slice name;
     struct text_field metadata; /* JSON object; PATCH: a merge patch. */
-    /* One bit for each quota that is given; the others stay. */
+    /* Bit i is set if the request sets quotas[i]. The other quotas stay unchanged. */
     uint8_t given_quotas;
-    uint64_t quotas[QUOTAS]; /* 0: none. */
+    uint64_t quotas[QUOTAS]; /* 0 means unlimited. */
     bool has_mode;           /* Only with PATCH. */
     enum namespace_mode mode;
 };
 
-/* What the cluster wants of a member. Agreement's own configuration follows, step by step. Stored
- * and sent: never change or reuse a number. */
+/* The desired role of a member. The Raft configuration is changed step by step until it matches.
+ * Stored and sent: never change or reuse a number. */
 enum member_wanted {
-    MEMBER_AS_IS = 0, /* Nothing was said: it keeps the role that it has. */
+    MEMBER_AS_IS = 0, /* No role was requested, so the member keeps its current role. */
     MEMBER_VOTER = 1,
     MEMBER_STANDBY = 2,
     MEMBER_SPARE = 3,
-    MEMBER_AUTO = 4,      /* A standby, and a voter once it has caught up if voters are wanted. */
+    MEMBER_AUTO = 4,      /* A standby, promoted once caught up if more voters are needed. */
     MEMBER_TEMPORARY = 5, /* A standby that never votes, and is removed when it stops. */
     MEMBER_WANTED_KINDS
 };
 
-/* PUT: what a node says of itself; what is wanted of it stays. ADD: a new member. CHANGE: wanted,
- * drained and forced of the member @id; the rest is for one that has no row yet. REMOVE: the member
- * @id, for good; uses forced, and the rest likewise. */
+/* PUT: a node reports its own name, addresses, zone and version; its desired role is unchanged.
+ * ADD: adds a new member. CHANGE: sets wanted, is_drained and is_forced of member @id.
+ * REMOVE: removes member @id permanently, and uses is_forced. CHANGE and REMOVE use the name and
+ * addresses only if the member has no row yet. */
 struct member_operation {
     uint64_t id;
     struct slice name;
     struct slice peer_address;
     struct slice api_address;
-    struct slice zone; /* Empty: none; with PUT: as it was. */
+    struct slice zone; /* May be empty. With PUT, empty keeps the stored zone. */
     struct slice version;
     enum member_wanted wanted;
-    bool is_drained;    /* It is not to lead. */
-    bool is_forced;     /* Also while voters are missing. */
-    bool has_restarted; /* PUT: its process is new, and so not drained any more. */
+    bool is_drained;    /* The member should not be the leader. */
+    bool is_forced;     /* Apply the change even while voters are unreachable. */
+    bool has_restarted; /* PUT: the process has restarted, which clears is_drained. */
 };
 
 struct erasure_operation {
     struct slice user_id;
 };
 
-/* PUT of a new token has rights and hashes. PATCH: what is absent stays; so does the time when the
- * token expires. */
+/* A PUT that creates a token has rights and hashes. PATCH leaves absent fields unchanged,
+ * including the expiry time if ttl is absent. */
 struct token_operation {
     struct slice name;
     struct text_field rights; /* As in rights.h: "write:shop monitor". */
-    struct text_field hashes; /* The SHA-256 of one secret, or of two, one behind the other. */
+    struct text_field hashes; /* The concatenated SHA-256 hashes of one or two secrets. */
     struct ttl ttl;
 };
 
-/* PUT has issuer, audience and keys. PATCH: what is absent stays. See issuer_row. */
+/* PUT requires issuer, audience and keys. PATCH leaves absent fields unchanged. See issuer_row. */
 struct issuer_operation {
     struct slice name;
     struct text_field issuer;
@@ -284,13 +284,13 @@ struct issuer_operation {
     struct text_field rights;
     struct text_field origins;
     struct text_field audience_claim;
-    struct text_field keys_url; /* Keys without it remove it. */
+    struct text_field keys_url; /* Setting keys without keys_url clears the stored URL. */
 };
 
 /* Separates the audiences of an issuer, which have no control characters. */
 #define ISSUER_AUDIENCE_SEPARATOR '\n'
 
-/* Do up to @max_records of what is due by the entry's time: expire, purge, forget. */
+/* Expire or purge up to @max_records records that are due at the log entry's time. */
 struct maintain_operation {
     uint32_t max_records;
 };
@@ -321,33 +321,35 @@ struct operation {
         struct issuer_operation issuer;
         struct import_begin_operation import_begin;
         struct import_operation import;
-        uint8_t feature_level; /* FEATURE_RAISE: the cluster's from now on (feature.h). */
+        uint8_t feature_level; /* FEATURE_RAISE: the cluster's new level (feature.h). */
     };
-    bool is_optional; /* If its conditions do not hold, the others of the command count all the
-                         same. */
+    /* If this operation's conditions fail, skip it and still execute the rest of the command.
+     * From FEATURE_LEVEL_ALL_CONDITIONS on, a stale epoch fails the whole command anyway. */
+    bool is_optional;
 };
 
-/* The feature level that brought is_optional (feature.h). */
+/* The feature level that added is_optional (feature.h). */
 #define OPERATION_OPTIONAL_LEVEL 2
 
 struct operation_body;
 
-/* What is common to all operations of a kind. */
+/* The properties of an operation kind, from its row in OPERATION_LIST. */
 struct operation_type {
-    const char *name; /* As in the list: "ITEM_PUT". */
+    const char *name; /* The name in OPERATION_LIST, such as "ITEM_PUT". */
     unsigned level;
     bool is_in_namespace;
     bool adds;
     const struct operation_body *body;
 };
 
-/* The type of the operations with this number; NULL: this program does not know it. */
+/* The type of operation kind @number, or NULL if this version does not know the number. */
 const struct operation_type *operation_type(unsigned number);
 
 /* The feature level that the cluster needs to execute @operation. */
 unsigned operation_feature_level(const struct operation *operation);
 
-/* Does it create tasks, or change one? Session-Epoch is then that of their session. */
+/* True if @kind creates tasks or changes one task. For these operations, the Session-Epoch
+ * header refers to the task's session. */
 bool operation_is_about_tasks(enum operation_kind kind);
 
 #endif

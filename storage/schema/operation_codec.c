@@ -1,12 +1,12 @@
 /*   preconditions  u8 kind of If-Match [| 128], [u8 tags, u64 each], u8 kind of If-None-Match,
- *                  [u8 tags, u64 each], [u64 epoch, behind a 128], [bytes task, u64 epoch, 64],
- *                  [bytes session, bytes user, 32]
+ *                  [u8 tags, u64 each], [u64 epoch, if flag 128],
+ *                  [bytes task, u64 epoch, if flag 64], [bytes session, bytes user, if flag 32]
  *   ttl            u8 kind, [u64 ms]
  *   text field     u8 kind, [bytes]
- *   event          bytes id, bytes type, u32 size of the data [| 1 << 31: it is compressed],
+ *   event          bytes id, bytes type, u32 size of the data [| 1 << 31 if compressed],
  *                  the data, [u32 plain size, u64 and u64 plain hash]
  *
- * What is in brackets is there only if a flag or kind before it says so. */
+ * Fields in brackets are present only if an earlier flag or kind calls for them. */
 #include "storage/schema/operation_codec.h"
 
 #include <stdlib.h>
@@ -17,20 +17,20 @@
 #include "base/text/utf8.h"
 #include "storage/schema/rights.h"
 
-/* Added to the kind of If-Match. */
+/* Flags ORed into the byte that holds the kind of If-Match. */
 #define EPOCH_FOLLOWS   128u
 #define TASK_FOLLOWS    64u
 #define SESSION_FOLLOWS 32u
 
-/* Added to the kind of a namespace's metadata. */
+/* Flags ORed into the byte that holds the field_kind of a namespace's metadata. */
 #define QUOTAS_FOLLOW 128u
 #define MODE_FOLLOWS  64u
 
-/* Added to the kind of an issuer's origins. */
+/* Flags ORed into the byte that holds the field_kind of an issuer's origins. */
 #define CLAIM_FOLLOWS 128u
 #define URL_FOLLOWS   64u
 
-/* Added to the size of an event's data. */
+/* Flag ORed into the size of an event's data. */
 #define IS_COMPRESSED (1u << 31)
 
 /* Flags of an append and of a deletion of events. */
@@ -43,7 +43,7 @@
 #define MEMBER_FLAG_DRAINED   1u
 #define MEMBER_FLAG_FORCED    2u
 #define MEMBER_FLAG_RESTARTED 4u
-#define MEMBER_FLAGS          8u /* More than all of them. */
+#define MEMBER_FLAGS          8u /* Exclusive upper bound of the combined flags. */
 
 /* --- The decoder ------------------------------------------------------------------------------ */
 
@@ -73,7 +73,7 @@ unsigned decoder_get_known(struct decoder *decoder, unsigned limit, const char *
     return decoder->reader.failed ? 0 : value;
 }
 
-/* Bytes of at most @limit. */
+/* Read a byte string, and reject it if it is longer than @limit. */
 static struct slice get_limited(struct decoder *decoder, size_t limit, const char *refusal)
 {
     struct slice bytes = wire_get_bytes(&decoder->reader);
@@ -238,7 +238,7 @@ static void get_label(struct decoder *decoder, struct text_field *field)
                     "invalid agent_id or user_id");
 }
 
-/* Its kind was read. */
+/* Read the value of a JSON field. The caller has already read field->kind. */
 static void get_document_value(struct decoder *decoder, struct text_field *field)
 {
     if (field->kind == FIELD_SET) {
@@ -293,7 +293,7 @@ static void get_item(struct decoder *decoder, struct operation *operation)
     get_item_limited(decoder, LIMIT_ITEM_BYTES, &operation->item);
 }
 
-/* What a patch makes of the item is limited, not the patch. */
+/* The item size limit applies to the patched item, not to the patch itself. */
 static void get_item_patch(struct decoder *decoder, struct operation *operation)
 {
     get_item_limited(decoder, LIMIT_COMMAND_BYTES, &operation->item);
@@ -324,7 +324,8 @@ static void put_session_fields(struct buffer *buffer, const struct session_field
     put_choice(buffer, fields->write_policy_kind, fields->write_policy);
 }
 
-/* What replaces the state is limited here; what patches it, by the result. */
+/* A complete state is checked against LIMIT_STATE_BYTES here. For a patch, execution checks the
+ * merged result instead. */
 static void get_session_fields(struct decoder *decoder, bool is_patch,
                                struct session_fields *fields)
 {
@@ -539,7 +540,7 @@ const struct operation_body operation_body_trim = {put_trim, get_trim, NULL};
 
 /* --- Namespaces ------------------------------------------------------------------------------- */
 
-/* Behind the metadata, if any is given: u8 bits, and a u64 for each. */
+/* If any quota is set, the encoding ends with a u8 bit mask and a u64 for each set bit. */
 static void put_namespace(struct buffer *buffer, const struct operation *operation)
 {
     const struct namespace_operation *ns = &operation->ns;
@@ -618,7 +619,8 @@ static bool are_hashes(struct slice hashes)
             memcmp(hashes.data, hashes.data + TOKEN_HASH_BYTES, TOKEN_HASH_BYTES) != 0);
 }
 
-/* Rights and origins of a later program would be harmless: nobody here goes by them. */
+/* Checks only the length and UTF-8. Rights added by a newer version are harmless, because this
+ * version ignores rights that it does not know. */
 static void get_words(struct decoder *decoder, size_t limit, struct text_field *words)
 {
     get_text(decoder, words);
@@ -724,7 +726,7 @@ static void get_issuer(struct decoder *decoder, struct operation *operation)
 
 const struct operation_body operation_body_issuer = {put_issuer, get_issuer, NULL};
 
-/* --- The cluster's own ------------------------------------------------------------------------ */
+/* --- Internal operations and user erasure --- */
 
 static void put_member(struct buffer *buffer, const struct operation *operation)
 {

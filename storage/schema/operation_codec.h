@@ -1,8 +1,8 @@
-/* The bytes of operations: what command.c reads and writes, one body per form of fields.
+/* Encoding and decoding of operations for command.c. A "body" is the codec for one set of fields.
  *
- * Several kinds of operation share a body where their fields are the same. Encoding cannot fail;
- * decoding notes the first thing that is wrong and then runs on over zeros, so that it is asked
- * once, at the end. Pure, any thread. */
+ * Operation kinds with the same fields share a body. Encoding cannot fail. Decoding records the
+ * first error and then reads zeros, so the caller checks once, at the end. Pure, any thread.
+ */
 #ifndef HOLDFAST_STORAGE_OPERATION_CODEC_H
 #define HOLDFAST_STORAGE_OPERATION_CODEC_H
 
@@ -11,24 +11,25 @@
 
 struct decoder {
     struct wire_reader reader;
-    enum status status;  /* Why it was refused: STATUS_CORRUPT or STATUS_UNSUPPORTED. */
-    const char *refusal; /* NULL: nothing but the size may be wrong. */
+    enum status status;  /* Set with @refusal: STATUS_CORRUPT or STATUS_UNSUPPORTED. */
+    const char *refusal; /* First validation error, or NULL. Size errors are in @reader. */
 };
 
-/* Refuse what is read; only the first refusal counts. */
+/* Mark the input as invalid. Only the first error is recorded. */
 void decoder_refuse(struct decoder *decoder, enum status status, const char *refusal);
 
-/* Refuse it as damaged unless @fact holds. */
+/* Reject the input with STATUS_CORRUPT unless @fact is true. */
 void decoder_require(struct decoder *decoder, bool fact, const char *refusal);
 
-/* A number below @limit. All that are not known are those of a later program, as the log and the
- * connections between nodes have checksums: STATUS_UNSUPPORTED. */
+/* Read a u8 that must be below @limit. A larger value is rejected with STATUS_UNSUPPORTED: the
+ * log and peer connections have checksums, so it must come from a newer version. */
 unsigned decoder_get_known(struct decoder *decoder, unsigned limit, const char *refusal);
 
 struct operation_body {
     void (*encode)(struct buffer *buffer, const struct operation *operation);
-    void (*decode)(struct decoder *decoder, struct operation *operation); /* Its kind is set. */
-    void (*close)(struct operation *operation); /* Release what decoding allocated; or NULL. */
+    /* The caller sets operation->kind before calling decode(). */
+    void (*decode)(struct decoder *decoder, struct operation *operation);
+    void (*close)(struct operation *operation); /* Frees what decode() allocated. May be NULL. */
 };
 
 extern const struct operation_body operation_body_item;
@@ -61,7 +62,7 @@ extern const struct operation_body operation_body_import_begin;
 extern const struct operation_body operation_body_import_batch;
 extern const struct operation_body operation_body_import;
 
-/* What any kind of operation may carry: If-Match, If-None-Match, an epoch. */
+/* Encode and decode the preconditions, which any kind of operation may carry. */
 void preconditions_encode(struct buffer *buffer, const struct preconditions *preconditions);
 void preconditions_decode(struct decoder *decoder, struct preconditions *preconditions);
 

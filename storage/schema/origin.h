@@ -1,5 +1,5 @@
-/* Where a state comes from that was another cluster's: after a restore or a recovery (rebase.h).
- * Any thread. */
+/* The origin record, which exists if a restore or a recovery took the state over from another
+ * cluster (rebase.h). Any thread. */
 #ifndef HOLDFAST_STORAGE_ORIGIN_H
 #define HOLDFAST_STORAGE_ORIGIN_H
 
@@ -7,17 +7,18 @@
 #include "storage/schema/rows.h"
 
 #define ORIGIN_STEPS_PER_S (1ull << 20)
-#define ORIGIN_MOST_STEPS  ((1ull << 53) - (1ull << 50)) /* Leaves room for the changes to come. */
+/* Leaves room below 2^53 for later changes. */
+#define ORIGIN_MOST_STEPS ((1ull << 53) - (1ull << 50))
 
-/* A time in steps of 2^-20 s since 1970. No cluster makes so many changes, so this is above all
- * revisions and event numbers that were given out earlier. 0 if it is not below ORIGIN_MOST_STEPS,
- * which only a wrong clock gives. */
+/* Convert @time_ms to units of 2^-20 s since 1970. No cluster makes 2^20 changes per second, so
+ * the result exceeds all revisions and event numbers issued earlier. Returns 0 if the result would
+ * reach ORIGIN_MOST_STEPS, which happens only with a wrong clock. */
 uint64_t origin_time_steps(uint64_t time_ms);
 
-/* All 0 if the state began with this cluster. */
+/* Read the origin record. @row is zeroed if the state was created by this cluster. */
 MUST_USE enum status origin_read(struct txn *txn, struct origin_row *row);
 
-/* Make @epoch what it counts for in this cluster, as execution_current_epoch() does. */
+/* Set *@epoch to 0 if it predates a restore, like execution_current_epoch(). */
 MUST_USE enum status origin_current_epoch(struct txn *txn, uint64_t *epoch);
 
 #endif

@@ -34,7 +34,7 @@ static void put_uuid(struct known_uuids *known, const uint8_t *uuid, struct buff
     remember(known, uuid);
 }
 
-/* Returns how many of @bytes the run stands for. */
+/* Encode one run from the start of @bytes. Returns the number of input bytes consumed. */
 static size_t put_run(struct slice bytes, struct buffer *packed)
 {
     const uint8_t *zero = memchr(bytes.data, 0, bytes.size);
@@ -53,7 +53,8 @@ static size_t put_run(struct slice bytes, struct buffer *packed)
     return literals + zeros;
 }
 
-/* A text follows its length, which ends with zeros. So an id begins where a run ends. */
+/* UUIDs are detected only between runs. That suffices, because each string follows its length
+ * prefix, whose trailing zero bytes end a run. */
 void packing_pack(struct slice bytes, struct buffer *packed)
 {
     struct known_uuids known = {0};

@@ -1,7 +1,8 @@
-/* What must be true of a document for a request to change it: If-Match, If-None-Match, the epoch
- * that it relies on, and the user whose session it has to be.
+/* Preconditions of a write: If-Match, If-None-Match, the expected epochs, and the user who must own
+ * the session.
  *
- * One function judges all of them, for every noun. Pure, any thread. */
+ * The functions here check the ETag and the epoch, for all resource types. Pure, any thread.
+ */
 #ifndef HOLDFAST_STORAGE_PRECONDITIONS_H
 #define HOLDFAST_STORAGE_PRECONDITIONS_H
 
@@ -20,7 +21,7 @@ struct condition {
     uint64_t tags[LIMIT_TAGS]; /* Revisions. */
 };
 
-/* The feature level that brought epochs and owned sessions (feature.h). */
+/* The feature level that added epoch and session-user preconditions (feature.h). */
 #define PRECONDITIONS_EPOCH_LEVEL 2
 
 struct preconditions {
@@ -28,26 +29,27 @@ struct preconditions {
     struct condition if_none_match;
     bool has_epoch;
     uint64_t epoch;
-    /* A task that has to be unfinished and to have this epoch, whatever is written; empty: none. */
+    /* If not empty, this task must be unfinished and have @task_epoch, whatever is written. */
     struct slice task_id;
     uint64_t task_epoch;
-    /* A session that has to be this user's, or not to be there yet; empty: none. It may change
-     * hands until the command is executed, so who asked before could not tell. */
+    /* If not empty, this session must belong to @session_user or not exist. This is checked
+     * during execution, because the session's user may change until then. */
     struct slice session_id;
     struct slice session_user;
 };
 
-/* Is a document of @revision (0: absent) one of those that @condition names? */
+/* True if @condition matches a document with @revision. Revision 0 (no document) never matches. */
 bool condition_matches(const struct condition *condition, uint64_t revision);
 
 struct operation_result;
 
-/* Does a document of @revision (0: absent) and @epoch (0: of nouns that have none) meet them? Else
- * @result gets the refusal: PRECONDITION_FAILED with the revision, or FENCED with the epoch. */
+/* Check the ETag conditions and the epoch against a document's @revision (0 if it is missing)
+ * and @epoch (0 if its type has none). On failure, returns false and sets @result to
+ * PRECONDITION_FAILED with the revision, or to FENCED with the epoch. */
 bool preconditions_hold(const struct preconditions *preconditions, uint64_t revision,
                         uint64_t epoch, struct operation_result *result);
 
-/* The same for If-Match and If-None-Match alone. */
+/* Like preconditions_hold(), but checks only If-Match and If-None-Match. */
 bool preconditions_match(const struct preconditions *preconditions, uint64_t revision,
                          struct operation_result *result);
 

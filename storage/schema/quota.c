@@ -26,5 +26,5 @@ uint64_t quota_used(enum quota quota, const struct namespace_counters *counters)
     case QUOTAS:
         break;
     }
-    return 0; /* It is not what the namespace holds. */
+    return 0; /* QUOTA_WRITES limits a rate, so it has no counter. */
 }

@@ -1,7 +1,7 @@
-/* What a namespace may hold and do at most.
+/* Namespace quotas.
  *
- * The numbers are in its row, for any reader: namespace_row.quotas[QUOTA_...], 0: there is none.
- * The state machine keeps to all but QUOTA_WRITES exactly, by the namespace's counters. */
+ * The limits are stored in namespace_row.quotas[QUOTA_...], where 0 means unlimited. The state
+ * machine enforces all except QUOTA_WRITES, using the exact values in the namespace's counters. */
 #ifndef HOLDFAST_STORAGE_QUOTA_H
 #define HOLDFAST_STORAGE_QUOTA_H
 
@@ -11,25 +11,25 @@
 
 /* Stored: never change or reuse a number. */
 enum quota {
-    QUOTA_BYTES = 0,        /* max_bytes: as namespace_counters counts them. */
-    QUOTA_TASKS = 1,        /* max_tasks: that are unfinished. */
-    QUOTA_WRITES = 2,       /* writes_per_s: over the cluster. */
-    QUOTA_ANSWER_BYTES = 3, /* max_answer_bytes: of the answers in idempotency.h. */
+    QUOTA_BYTES = 0,        /* max_bytes: limits namespace_counters.bytes. */
+    QUOTA_TASKS = 1,        /* max_tasks: limits the number of unfinished tasks. */
+    QUOTA_WRITES = 2,       /* writes_per_s: limits the cluster-wide write rate. */
+    QUOTA_ANSWER_BYTES = 3, /* max_answer_bytes: limits stored responses (idempotency.h). */
     QUOTAS
 };
 
-/* The feature level that brought them (feature.h). */
+/* The feature level that added quotas (feature.h). */
 #define QUOTA_LEVEL 2
 
-/* The level from which answers are counted, and QUOTA_ANSWER_BYTES can be given. */
+/* From this feature level on, stored responses are counted and QUOTA_ANSWER_BYTES can be set. */
 #define QUOTA_ANSWERS_LEVEL 3
 
 struct namespace_counters;
 
-/* As clients call it. */
+/* The quota's name in the API, such as "max_bytes". */
 const char *quota_name(enum quota quota);
 
-/* How much of it a namespace with these counts uses; 0 for QUOTA_WRITES. */
+/* The usage of @quota according to @counters. Always 0 for QUOTA_WRITES. */
 uint64_t quota_used(enum quota quota, const struct namespace_counters *counters);
 
 #endif

@@ -5,7 +5,7 @@
 
 #include "storage/kv/store.h"
 
-/* As txn_get(), but never STATUS_NOT_FOUND. */
+/* Read or increment the count. Errors are those of the store, but never STATUS_NOT_FOUND. */
 MUST_USE enum status replacements_read(struct txn *txn, uint64_t *count);
 MUST_USE enum status replacements_add(struct txn *txn);
 

@@ -17,22 +17,22 @@ static const char *const names[] = {
 
 enum extent { EVERYWHERE, NAMESPACE, KEYS, OWN_SESSIONS };
 
-/* One right, taken apart. */
+/* One parsed right. */
 struct given {
     enum right right;
     enum extent extent;
     struct slice ns;
-    struct slice prefix; /* With KEYS: as it is written. */
+    struct slice prefix; /* With KEYS: the key prefix, with {sub} not yet substituted. */
 };
 
-/* --- The text --- */
+/* --- Parsing --- */
 
 static bool has_user(struct slice text)
 {
     return text.size > 0 && memmem(text.data, text.size, USER, sizeof USER - 1) != NULL;
 }
 
-/* Without {sub}, which is shorter than what may stand for it, and without other braces. */
+/* True if every '{' in @prefix starts the placeholder {sub}. */
 static bool is_prefix(struct slice prefix)
 {
     while (has_user(prefix)) {
@@ -47,7 +47,7 @@ static bool is_prefix(struct slice prefix)
     return prefix.size == 0 || memchr(prefix.data, '{', prefix.size) == NULL;
 }
 
-/* "shop", or "shop/items/cart/". */
+/* Parse the part of a right after the colon, such as "shop" or "shop/items/cart/". */
 static bool parse_extent(struct slice text, struct given *given)
 {
     const uint8_t *slash = text.size == 0 ? NULL : memchr(text.data, '/', text.size);
@@ -79,7 +79,7 @@ static bool parse(struct slice text, struct given *given)
 
     *given = (struct given){.extent = EVERYWHERE};
     if (memchr(text.data, ' ', text.size) != NULL) {
-        return false; /* That is what stands between two. */
+        return false; /* A space separates rights, so one right cannot contain it. */
     }
     if (colon != NULL &&
         (slice_equals_string(name, "own") || slice_equals_string(name, "read-own"))) {
@@ -98,7 +98,7 @@ static bool parse(struct slice text, struct given *given)
     return false;
 }
 
-/* --- Asking --- */
+/* --- Access checks --- */
 
 static bool includes(enum right given, enum right needed)
 {
@@ -107,7 +107,8 @@ static bool includes(enum right given, enum right needed)
            (needed == RIGHT_LIST_BACKUPS && (given == RIGHT_MONITOR || given == RIGHT_BACKUP));
 }
 
-/* The next of @rights that allows @needed in @ns or a part of it. */
+/* Advance @rights past the next right that grants @needed in all or part of @ns, and store that
+ * right in @given. Returns false if there is none. */
 static bool next(struct slice *rights, enum right needed, struct slice ns, struct given *given)
 {
     while (rights->size > 0) {
@@ -141,7 +142,8 @@ bool rights_include_part(struct slice rights, enum right needed, struct slice ns
     return needed > RIGHT_FREE && next(&rights, needed, ns, &given);
 }
 
-/* Does @key begin with @prefix, in which @user takes the place of {sub}? */
+/* True if @key starts with @prefix after substituting @user for {sub}. An empty @user, or one
+ * that contains '/', never matches {sub}. */
 static bool has_prefix(struct slice key, struct slice prefix, struct slice user)
 {
     while (prefix.size > 0) {
@@ -221,7 +223,7 @@ bool rights_name_read_own(struct slice rights)
     return false;
 }
 
-/* --- Checking --- */
+/* --- Validation --- */
 
 static enum status refuse(struct slice text, const char *others, struct error *error)
 {

@@ -1,29 +1,29 @@
-/* Rights, as tokens and users have them: "write:shop monitor". Pure, any thread.
+/* Access rights of tokens and users, as a list such as "write:shop monitor". Pure, any thread.
  *
- *   read:NS, write:NS               all that is in this namespace; without a name, in all of them
- *   read:NS/items/PREFIX/, write... items whose keys begin so. In the rights of users, {sub} stands
- *                                   for the user's id
- *   own:NS                          the user's own sessions, and to make some; only for users
- *   read-own:NS                     the same, but only to read and follow them
- *   monitor                         metrics, the state of the cluster, the lists of namespaces and
- *                                   backups
- *   backup                          snapshots, exports, and the list and contents of backups: all
- *                                   data
+ *   read:NS, write:NS               everything in this namespace; without ":NS", in all namespaces
+ *   read:NS/items/PREFIX/, write... items whose keys start with PREFIX/. In the rights of users,
+ *                                   {sub} stands for the user's id
+ *   own:NS                          read, write and create the user's own sessions; only for users
+ *   read-own:NS                     read and follow the user's own sessions; only for users
+ *   monitor                         metrics, cluster status, the lists of namespaces and backups
+ *   backup                          snapshots, exports, and the list and contents of backups, and
+ *                                   thus all data
  *   admin                           everything
  *
- * To write includes to read. */
+ * A write right includes the corresponding read right. */
 #ifndef HOLDFAST_STORAGE_RIGHTS_H
 #define HOLDFAST_STORAGE_RIGHTS_H
 
 #include "base/core/buffer.h"
 #include "base/core/error.h"
 
-#define RIGHTS_BYTES 4096u /* Of one token, at most. */
+#define RIGHTS_BYTES 4096u /* Maximum length of the rights list of a token or an issuer. */
 
 #define TOKEN_ANONYMOUS  "anonymous" /* The entry for requests without a token. */
-#define TOKEN_HASH_BYTES 32u         /* The SHA-256 of a secret. */
+#define TOKEN_HASH_BYTES 32u         /* Size of the SHA-256 hash of a secret. */
 
-/* What a request needs. Nobody has 0, so what names no right is refused. */
+/* The right that a request needs. 0 is never granted, so a request whose right is unset is
+ * denied. */
 enum right {
     RIGHT_FREE = 1,
     RIGHT_READ,
@@ -31,35 +31,36 @@ enum right {
     RIGHT_MONITOR,
     RIGHT_BACKUP,
     RIGHT_ADMIN,
-    RIGHT_LIST_BACKUPS /* Cannot be given: monitor and backup include it. */
+    RIGHT_LIST_BACKUPS /* Cannot be granted directly: monitor and backup include it. */
 };
 
-/* Do @rights, with blanks between them, include @needed in the whole namespace @ns (empty: outside
- * of any)? */
+/* True if the space-separated @rights grant @needed in the whole namespace @ns. @ns is empty for
+ * a request outside any namespace. */
 bool rights_include(struct slice rights, enum right needed, struct slice ns);
 
-/* Do they include it for a part of the namespace? The next ones tell for which. */
+/* True if @rights grant @needed in at least a part of @ns. */
 bool rights_include_part(struct slice rights, enum right needed, struct slice ns);
-/* For all items whose keys begin with @prefix, or that have this key? @user: whose rights they are;
- * empty: nobody's. */
+/* True if @rights grant @needed for all items whose keys start with @prefix, which may be a
+ * whole key. @user is substituted for {sub}, and is empty if the caller is not a user. */
 bool rights_include_items(struct slice rights, enum right needed, struct slice ns,
                           struct slice user, struct slice prefix);
-/* Is the item @key one of @user's own: below a prefix with {sub} that they may write? */
+/* True if item @key belongs to @user, that is, a writable prefix containing {sub} matches it. */
 bool rights_make_item_own(struct slice rights, struct slice ns, struct slice user,
                           struct slice key);
-/* For a part that does not depend on the user's id? */
+/* True if @rights grant @needed in a part of @ns that does not depend on the user's id. */
 bool rights_include_shared_part(struct slice rights, enum right needed, struct slice ns);
-/* For the user's own sessions? */
+/* True if an own: or read-own: right in @rights grants @needed in @ns. */
 bool rights_include_own(struct slice rights, enum right needed, struct slice ns);
 
-/* Is read-own among @rights, for any namespace? */
+/* True if @rights contain read-own for any namespace. */
 bool rights_name_read_own(struct slice rights);
 
-/* Is @text one right that a token may have, or one for users? STATUS_INVALID with the reason. */
+/* Check that @text is a single valid right for a token, or for users (which also allows own:,
+ * read-own: and {sub}). Returns STATUS_INVALID with a message otherwise. */
 MUST_USE enum status rights_check(struct slice text, struct error *error);
 MUST_USE enum status rights_check_for_users(struct slice text, struct error *error);
 
-/* Append how the right is written that is needed: "write:shop". */
+/* Append the name of the right @needed in @ns to @text, for example "write:shop". */
 void rights_name(enum right needed, struct slice ns, struct buffer *text);
 
 #endif
