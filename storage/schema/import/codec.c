@@ -1,4 +1,4 @@
-/* The bodies of the operations of an import: see operation_codec.h. */
+/* Encoding and decoding of the import operations; see operation_codec.h. */
 #include "base/text/grammar.h"
 #include "storage/schema/import/record.h"
 #include "storage/schema/operation_codec.h"
@@ -7,7 +7,7 @@
 #define FLAG_WITH_ERASED 2u
 #define FLAG_FOREIGN     4u
 #define FLAG_READ_ONLY   8u
-#define BEGIN_FLAGS      16u /* More than all of them. */
+#define BEGIN_FLAGS      16u /* Exclusive upper bound of the combined flags. */
 
 _Static_assert(QUOTAS == 4, "another quota needs a flag of IMPORT_BEGIN");
 

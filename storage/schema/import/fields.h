@@ -1,4 +1,4 @@
-/* The fields of the operations of an import: see storage/schema/operation.h. */
+/* The fields of the import operations; see storage/schema/operation.h. */
 #ifndef HOLDFAST_STORAGE_IMPORT_FIELDS_H
 #define HOLDFAST_STORAGE_IMPORT_FIELDS_H
 
@@ -7,20 +7,21 @@
 
 /* Stored: never change or reuse a number. */
 enum import_mode {
-    IMPORT_CREATE = 0,  /* A namespace that does not exist. */
-    IMPORT_REPLACE = 1, /* The same, but one that exists is deleted first. */
-    IMPORT_MERGE = 2,   /* Sessions and items into an open namespace. */
+    IMPORT_CREATE = 0,  /* Create a namespace, which must not exist yet. */
+    IMPORT_REPLACE = 1, /* Create a namespace, after deleting any existing one. */
+    IMPORT_MERGE = 2,   /* Import sessions and items into an existing namespace. */
     IMPORT_MODES
 };
 
-/* IMPORT_BEGIN. The command names no namespace. */
+/* Fields of IMPORT_BEGIN. The target namespace is @name; the command itself names none. */
 struct import_begin_operation {
     struct slice name;
     enum import_mode mode;
-    bool is_paused;   /* Agents and schedules arrive paused. */
-    bool with_erased; /* Accept that users who were erased since the file's time come back. */
-    bool is_foreign;  /* The file does not have this cluster's id, so the revision jumps. */
-    /* From the file's header; zero or empty: not given. */
+    bool is_paused;   /* Import agents and schedules as paused. */
+    bool with_erased; /* Proceed even if users were erased after the export, and may reappear. */
+    /* The file lacks this cluster's id: create and replace make the revision jump. */
+    bool is_foreign;
+    /* The remaining fields come from the file's header, and are zero or empty if it omits them. */
     bool is_read_only;
     uint64_t revision;
     uint64_t time_ms;
@@ -28,12 +29,12 @@ struct import_begin_operation {
     uint64_t quotas[QUOTAS];
 };
 
-/* IMPORT_PUT, IMPORT_END and IMPORT_DISCARD, in the namespace of the import. */
+/* Fields of IMPORT_PUT, IMPORT_END and IMPORT_DISCARD. The command names the target namespace. */
 struct import_operation {
     uint64_t id;
-    /* Only with PUT: */
-    uint64_t batch;       /* From 1. */
-    struct slice records; /* Up to LIMIT_IMPORT_RECORDS, each by import_record_encode(). */
+    /* Only IMPORT_PUT uses the remaining fields. */
+    uint64_t batch;       /* Batch number, starting at 1. */
+    struct slice records; /* Up to LIMIT_IMPORT_RECORDS outputs of import_record_encode(). */
 };
 
 #endif

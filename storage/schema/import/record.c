@@ -1,4 +1,4 @@
-/*   record   u8 kind, bytes fields (row_format.h) */
+/* Encoding of one record: u8 kind, bytes fields (row_format.h). */
 #include "storage/schema/import/record.h"
 
 #include "base/core/wire.h"
@@ -7,7 +7,7 @@
 #include "storage/schema/feature.h"
 #include "storage/schema/tasks/new_task.h"
 
-/* --- The fields, in the order in which they are written: see row_format.h --- */
+/* --- The fields of each kind, in their stored order (see row_format.h) --- */
 
 static const struct row_field agent_fields[] = {
     ROW_FIELD(import_record, agent.id),
@@ -238,7 +238,7 @@ static bool has_valid_error(struct slice type, struct slice message)
     return is_optional_label(type) && message.size <= LIMIT_TASK_ERROR_BYTES;
 }
 
-/* See storage/tasks/attempts.c. */
+/* Validate an encoded attempt history; storage/tasks/attempts.c defines the format. */
 static bool are_valid_attempts(struct slice attempts)
 {
     struct wire_reader reader = wire_reader_of(attempts);

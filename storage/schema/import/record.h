@@ -1,9 +1,9 @@
-/* One object of a namespace, as an export reads it and an import carries it through the log.
+/* One object of a namespace, as read by an export or written to the Raft log by an import.
  *
- * Slices borrow. A time, revision or seq of 0 is "not given". What the target computes is not
- * encoded, and is 0 after decoding: object ids, ETags, epochs, owners, counts, sizes and places in
- * queues. Documents are JSON text whose grammar was checked, as in all commands. Pure, any thread.
- */
+ * Slices are borrowed. A time, revision or seq of 0 means "not given". Fields that the target
+ * cluster computes are not encoded, and decode as 0: object ids, ETags, epochs, owners, counts,
+ * sizes and queue positions. Documents are JSON text that was already validated, as in all
+ * commands. Pure, any thread. */
 #ifndef HOLDFAST_STORAGE_IMPORT_RECORD_H
 #define HOLDFAST_STORAGE_IMPORT_RECORD_H
 
@@ -26,7 +26,7 @@ enum import_kind {
 };
 #define IMPORT_KINDS (IMPORT_STEP + 1)
 
-/* The kinds follow each other in this order. Steps are among the tasks. */
+/* The position of @kind in the order of an export. Steps are interleaved with tasks. */
 static inline enum import_kind import_kind_rank(enum import_kind kind)
 {
     return kind == IMPORT_STEP ? IMPORT_TASK : kind;
@@ -35,18 +35,19 @@ static inline enum import_kind import_kind_rank(enum import_kind kind)
 struct import_event {
     struct slice session_id;
     struct event_row row;
-    /* As in struct new_event, if row.data is compressed. Only the api thread sets them. */
+    /* Size and hash before compression, as in struct new_event. Only the api thread sets them. */
     uint64_t plain_bytes;
     uint64_t plain_hash[2];
 };
 
-/* See storage/state/event_id.h. It comes after its event, if that is still in the log. */
+/* A stored event id (storage/state/event_id.h). If its event still exists, this record follows
+ * the event's record. */
 struct import_event_id {
     struct slice session_id;
     struct slice id;
     uint64_t seq;
-    uint64_t first_seq; /* 0: seq. */
-    uint64_t last_seq;  /* 0: seq. */
+    uint64_t first_seq; /* 0 means the same as @seq. */
+    uint64_t last_seq;  /* 0 means the same as @seq. */
     bool session_created;
     bool has_hash;
     uint64_t hash[2];
@@ -54,7 +55,7 @@ struct import_event_id {
 
 struct import_task {
     struct task_row row;
-    struct slice texts[TASK_TEXTS]; /* As they are stored; empty: null. */
+    struct slice texts[TASK_TEXTS]; /* Payload etc. in their stored form; empty means null. */
 };
 
 struct import_step {
@@ -62,29 +63,29 @@ struct import_step {
     struct step_row row;
 };
 
-/* See storage/nouns/tombstone.h. It expires LIMIT_TOMBSTONE_MS after deleted_at_ms. */
+/* A session's tombstone (storage/nouns/tombstone.h). Expires LIMIT_TOMBSTONE_MS after deletion. */
 struct import_deleted_session {
     struct slice id;
     uint64_t deleted_at_ms;
-    uint64_t user_hash;      /* 0: not known. */
-    struct slice deleted_by; /* Empty: not known. */
+    uint64_t user_hash;      /* 0 if unknown. */
+    struct slice deleted_by; /* Empty if unknown. */
 };
 
-/* See storage/nouns/idempotency.h. */
+/* The response stored for an idempotency key (storage/nouns/idempotency.h). */
 struct import_answer {
-    struct slice key; /* As it is stored: any bytes. */
+    struct slice key; /* The key in its stored form, which may be binary. */
     uint64_t expires_at_ms;
-    struct slice stored; /* The record's payload. Empty: it fits into no command. */
+    struct slice stored; /* The stored record; empty if it is too large for a command. */
 };
 
 struct import_record {
     enum import_kind kind;
-    /* Of a session or an item in a merge: the updated_revision or the ETag that may be
-     * overwritten. 0: it is imported only if it is missing. */
+    /* In a merge, an existing session or item is overwritten only if its updated_revision or
+     * ETag is at most this value. With 0, the record is imported only if the object is missing. */
     uint64_t replaces;
     union {
         struct agent_row agent;
-        struct session_row session; /* With its state. */
+        struct session_row session; /* Includes the session's state document. */
         struct import_event event;
         struct import_event_id event_id;
         struct item_row item;
@@ -100,14 +101,15 @@ struct import_record {
 /* The feature level that @record requires. */
 unsigned import_record_level(const struct import_record *record);
 
-/* NULL, or why the status of @step contradicts its other fields. */
+/* Returns a message if the status of @step contradicts its other fields, otherwise NULL. */
 const char *import_step_contradiction(const struct step_row *step);
 
 /* Append the encoded @record. Records can follow each other without a separator. */
 void import_record_encode(const struct import_record *record, struct buffer *buffer);
 
-/* Read the record at the beginning of @walk, check it against limits.h and grammar.h, and advance
- * @walk. STATUS_CORRUPT; STATUS_UNSUPPORTED: a later program wrote it. */
+/* Decode the first record of @walk, validate it against limits.h and grammar.h, and advance
+ * @walk. Returns STATUS_CORRUPT if it is invalid, or STATUS_UNSUPPORTED if a newer version wrote
+ * it. */
 MUST_USE enum status import_record_decode(struct slice *walk, struct import_record *record);
 
 #endif

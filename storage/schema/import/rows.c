@@ -3,7 +3,7 @@
 #include "base/core/wire.h"
 #include "storage/kv/row_format.h"
 
-/* In the order in which they are written: see row_format.h before you change one. */
+/* The fields in their stored order. Read row_format.h before changing this table. */
 static const struct row_field import_row_fields[] = {
     ROW_FIELD(import_row, id),
     ROW_ENUM(import_row, mode, IMPORT_MODES),

@@ -1,4 +1,4 @@
-/* The row of an import: see storage/schema/rows.h and row_format.h. */
+/* The stored progress of an import; see storage/schema/rows.h and row_format.h. */
 #ifndef HOLDFAST_STORAGE_IMPORT_ROWS_H
 #define HOLDFAST_STORAGE_IMPORT_ROWS_H
 
@@ -14,11 +14,11 @@ enum import_status {
     IMPORT_STATUSES
 };
 
-/* Why a record was left out. Stored: never change or reuse a number. */
+/* Why a record was skipped. Stored: never change or reuse a number. */
 enum import_skip {
     IMPORT_SKIP_NONE = 0,
     IMPORT_SKIP_EXISTS = 1,
-    IMPORT_SKIP_CHANGED = 2, /* It exists, and is newer than "replaces" allows. */
+    IMPORT_SKIP_CHANGED = 2, /* The existing object is newer than "replaces" allows. */
     IMPORT_SKIP_EXPIRED = 3,
     IMPORT_SKIP_QUOTA = 4,
     IMPORT_SKIP_TOO_LARGE = 5,
@@ -31,24 +31,25 @@ struct import_row {
     enum import_mode mode;
     enum import_status status;
     uint64_t next_batch;
-    /* Of records. Events and their ids count as skipped once their session is. */
+    /* Record counts. If a session is skipped, its events and event ids move to @skipped. */
     uint64_t imported;
     uint64_t skipped;
-    struct slice last_skipped; /* Of the last batch; see import_skipped_next(). */
+    struct slice last_skipped; /* Records skipped in the last batch; see import_skipped_next(). */
     uint64_t started_at_ms;
     uint64_t updated_at_ms;
 
-    /* The rest is only for execution. */
+    /* The remaining fields are internal to execution. */
     bool is_paused;
-    bool is_gapless;           /* Event numbers continue as in the file. */
-    bool is_erasing;           /* An erasure has begun anew, which would miss later objects. */
-    uint64_t spare_erasure_id; /* The highest that may be free, for an erasure that needs one. */
-    uint64_t quotas[QUOTAS];   /* For IMPORT_END. */
-    /* The events that have no session yet: id, object_id and the fields of the log. An object id of
-     * 0: there are none. */
+    bool is_gapless; /* Event numbers continue from those in the file, without a gap. */
+    /* An imported erasure has restarted, and would miss later objects. */
+    bool is_erasing;
+    uint64_t spare_erasure_id; /* Next id to try, counting down, if an erasure needs a free id. */
+    uint64_t quotas[QUOTAS];   /* The quotas that IMPORT_END will set. */
+    /* The event log being imported, whose session record has not arrived yet. Only id, object_id
+     * and the log fields are used. object_id is 0 if there is no such log. */
     struct session_row log;
-    uint64_t log_records;     /* Events and ids. */
-    uint64_t log_highest_seq; /* That its ids name. */
+    uint64_t log_records;     /* Number of event and event id records imported into @log. */
+    uint64_t log_highest_seq; /* Highest seq that the event id records of @log refer to. */
 };
 
 ROW_CODEC(import_row);
@@ -62,7 +63,7 @@ void import_skipped_add(struct buffer *list, const struct import_skipped *skippe
 /* Read the next entry; false after the last one. @walk starts as row->last_skipped. */
 bool import_skipped_next(struct slice *walk, struct import_skipped *skipped);
 
-/* As the API calls them. */
+/* The names that the API uses for these enum values. */
 const char *import_mode_name(enum import_mode mode);
 const char *import_status_name(enum import_status status);
 const char *import_skip_name(enum import_skip reason);
