@@ -1,4 +1,4 @@
-/* The bodies of operations on agents, instances and tasks: see operation_codec.h. */
+/* Encoding and decoding of operations on agents, instances and tasks; see operation_codec.h. */
 #include <stdlib.h>
 
 #include "base/core/memory.h"
@@ -10,14 +10,14 @@
 #define FLAG_MAX_STARTS  4u /* max_starts_per_minute follows the other fields. */
 #define FLAG_HAS_MANUAL  8u
 #define FLAG_IS_MANUAL   16u
-#define AGENT_FLAGS      32u /* More than all of them. */
+#define AGENT_FLAGS      32u /* Exclusive upper bound of the combined flags. */
 
 #define FLAG_FINAL 1u
 #define FLAG_DELAY 2u
 #define FLAG_NOW   4u
 #define TASK_FLAGS 8u
 
-/* --- Shared --- */
+/* --- Shared helpers --- */
 
 static struct slice get_id(struct decoder *decoder)
 {
@@ -399,7 +399,7 @@ static void get_step(struct decoder *decoder, struct operation *operation)
 
 const struct operation_body operation_body_step = {put_step, get_step, NULL};
 
-/* --- Sessions that are claimed --- */
+/* --- Session claims --- */
 
 static void put_claim(struct buffer *buffer, const struct operation *operation)
 {

@@ -8,29 +8,29 @@
 #include "base/core/buffer.h"
 #include "base/core/error.h"
 
-/* PUT: metadata and max_running get their defaults if they are not given. PATCH: what is not given
- * stays, and metadata is a merge patch. DELETE, and RETRY of its failed tasks: the id alone. */
+/* PUT resets an omitted metadata or max_running to its default. PATCH leaves omitted fields
+ * unchanged, and metadata is a merge patch. DELETE and RETRY (of all failed tasks) use only id. */
 struct agent_operation {
     struct slice id;
-    struct slice metadata; /* JSON object; empty: not given. */
+    struct slice metadata; /* JSON object; empty if omitted. */
     bool has_max_running;
-    uint64_t max_running; /* 0: any number. */
+    uint64_t max_running; /* 0 means unlimited. */
     bool has_pause;
-    uint64_t pause_ms; /* From now on; 0: none. */
-    /* These need FEATURE_LEVEL_START_RATE. */
+    uint64_t pause_ms; /* Pause for this long from now; 0 resumes the agent. */
+    /* The remaining fields need FEATURE_LEVEL_START_RATE. */
     bool has_max_starts;
     bool has_manual;
     bool is_manual;
-    uint64_t max_starts_per_minute; /* 0: any number. */
+    uint64_t max_starts_per_minute; /* 0 means unlimited. */
 };
 
-/* REGISTER: a process begins. LEAVE: it ends, and uses only the ids and its epoch. */
+/* REGISTER announces a new worker process. LEAVE unregisters it, using only the ids and epoch. */
 struct instance_operation {
     struct slice agent_id;
     struct slice id;
     uint64_t epoch;
     uint64_t ttl_ms;
-    struct slice address;  /* Empty: none. */
+    struct slice address;  /* May be empty. */
     struct slice metadata; /* JSON object. */
 };
 
@@ -39,22 +39,23 @@ struct held_task {
     uint64_t epoch;
 };
 
-/* One task: PROGRESS and COMPLETE have a value; FAIL has an error; FAIL and RELEASE may have a
- * delay. CANCEL and RETRY are not asked for an epoch. */
+/* An operation on one task. PROGRESS and COMPLETE carry a value, and FAIL carries an error. FAIL
+ * and RELEASE may carry a delay. CANCEL and RETRY need no epoch. */
 struct task_operation {
     struct slice id;
     uint64_t epoch;
-    struct slice value; /* JSON; empty: none. */
+    struct slice value; /* JSON; empty if there is no value. */
     struct slice error_type;
     struct slice error_message;
-    bool is_final; /* FAIL: no further attempt. */
+    bool is_final; /* FAIL: do not retry the task. */
     bool has_delay;
     uint64_t delay_ms;
-    bool is_now; /* RETRY: a queued task becomes due. Needs FEATURE_LEVEL_RETRY_NOW. */
-    /* STEP has a value or an error, SUSPEND its timeout as the delay, and SIGNAL a value. */
+    bool is_now; /* RETRY: make a queued task due now. Needs FEATURE_LEVEL_RETRY_NOW. */
+    /* @name identifies the step or wait for STEP, SUSPEND and SIGNAL. STEP also carries a value
+     * or an error, SUSPEND its timeout in @delay_ms, and SIGNAL a value. */
     struct slice name;
     bool has_error;
-    bool waits_for_children; /* SUSPEND. Needs FEATURE_LEVEL_CHILDREN. */
+    bool waits_for_children; /* For SUSPEND. Needs FEATURE_LEVEL_CHILDREN. */
 };
 
 struct poll_operation {
@@ -63,17 +64,17 @@ struct poll_operation {
     uint64_t epoch;
     uint32_t take;
     uint32_t n_held;
-    struct held_task *held; /* Owned by who filled the struct; see command_close(). */
+    struct held_task *held; /* Owned by the creator of this struct; see command_close(). */
     uint32_t n_done;
-    struct task_operation *done; /* Likewise. To be completed: id, epoch and value. */
+    struct task_operation *done; /* Tasks to complete (id, epoch, value). Owned like @held. */
 };
 
-/* The leases of these registrations have ended, as the leader of @term saw it. Nothing happens in
- * an entry of another term: what a leader proposes that nobody hears any more is proposed again by
- * its successor, who may have heard of the instances since. */
+/* Ends the leases with these instance epochs, which the leader of @term found expired. Has no
+ * effect in a log entry of another term: a deposed leader's command may be resubmitted to the new
+ * leader, which may have received renewals since. */
 struct leases_operation {
     uint32_t n_epochs;
-    uint64_t *epochs; /* Likewise. */
+    uint64_t *epochs; /* Owned by the creator of this struct; see command_close(). */
     uint64_t term;
 };
 
@@ -90,19 +91,20 @@ enum task_status {
 /* Stored: never change or reuse a number. */
 enum bulk_action { BULK_RETRY = 0, BULK_CANCEL = 1, BULK_PURGE = 2, BULK_ACTIONS };
 
-/* One step of an action on the tasks of an agent that have one status. */
+/* One bounded batch of a bulk action on an agent's tasks that have the given status. */
 struct bulk_operation {
     struct slice agent_id;
     enum bulk_action action;
-    enum task_status status; /* RETRY: failed. CANCEL: queued. PURGE: one of the three ends. */
+    enum task_status status; /* RETRY: failed. CANCEL: queued. PURGE: any final status. */
     bool has_type;
-    struct slice type;     /* CANCEL: of the task; else of its error. Empty: those without one. */
-    uint64_t max_revision; /* Tasks that changed later are left alone. */
+    struct slice type;     /* Task type for CANCEL, otherwise error type. Empty matches null. */
+    uint64_t max_revision; /* Tasks that changed after this revision are skipped. */
     uint64_t from;         /* The object id at which to continue. */
-    uint64_t imported_revision; /* With @from: what the namespace had when that id was given. */
+    uint64_t imported_revision; /* The namespace's imported_revision when @from was issued. */
 };
 
-/* If the task's lane has an unfinished one. Stored in the log: never change or reuse a number. */
+/* What to do with a new task if its lane has an unfinished task. Stored in the log: never change
+ * or reuse a number. */
 enum when_busy {
     WHEN_BUSY_QUEUE = 0,
     WHEN_BUSY_REPLACE = 1,
@@ -111,7 +113,7 @@ enum when_busy {
     WHEN_BUSY_KINDS
 };
 
-/* For what a client leaves out. */
+/* Defaults for fields that a client omits. */
 #define TASK_DEFAULT_ATTEMPTS     3u
 #define TASK_DEFAULT_BACKOFF_MS   1000u
 #define TASK_DEFAULT_RETENTION_MS (24ull * 3600 * 1000)
@@ -119,8 +121,8 @@ enum when_busy {
 struct new_task {
     struct slice id;
     struct slice agent_id;
-    struct slice type;       /* Empty: null, as in the next four. */
-    struct slice session_id; /* What it is found by. */
+    struct slice type;       /* Empty means null, here and in the next four fields. */
+    struct slice session_id; /* Used to filter tasks. */
     struct slice user_id;
     struct slice lane;
     struct slice blocks;
@@ -129,58 +131,60 @@ struct new_task {
     uint64_t parallel;
     uint64_t priority;
     uint64_t delay_ms;
-    uint64_t run_at_ms; /* Not before either of the two. */
+    uint64_t run_at_ms; /* The task starts only after both delay_ms and run_at_ms. */
     uint64_t max_attempts;
     uint64_t backoff_ms;
-    uint64_t timeout_ms; /* 0: none. */
+    uint64_t timeout_ms; /* 0 if there is no timeout. */
     uint64_t retention_ms;
-    uint64_t max_backoff_ms; /* 0: not given. Needs FEATURE_LEVEL_LONG_BACKOFF. */
-    struct slice parent;     /* Empty: null. Needs FEATURE_LEVEL_CHILDREN. */
+    uint64_t max_backoff_ms; /* 0 if omitted. Needs FEATURE_LEVEL_LONG_BACKOFF. */
+    struct slice parent;     /* Empty means null. Needs FEATURE_LEVEL_CHILDREN. */
 };
 
-/* One task as a value by itself. Borrows from @bytes. STATUS_CORRUPT, STATUS_UNSUPPORTED. */
+/* Encode or decode a single task. The decoded task borrows from @bytes. Decoding can fail with
+ * STATUS_CORRUPT or STATUS_UNSUPPORTED. */
 void new_task_encode(const struct new_task *task, struct buffer *buffer);
 MUST_USE enum status new_task_decode(struct slice bytes, struct new_task *task);
 
 struct tasks_operation {
     uint32_t n_tasks;
-    struct new_task *tasks; /* Owned by who filled the struct; see command_close(). */
+    struct new_task *tasks; /* Owned by the creator of this struct; see command_close(). */
 };
 
-/* An instance takes a session, or gives it back: that uses the ids and the epoch only. */
+/* An instance claims a session, or releases it. RELEASE uses only session_id and epoch. */
 struct claim_operation {
     struct slice session_id;
     struct slice agent_id;
     struct slice instance_id;
-    uint64_t holder_epoch; /* Of its registration. */
-    bool has_takeover;     /* Also from another that is alive, if the session has this epoch: */
+    uint64_t holder_epoch; /* The epoch of the claiming instance's registration. */
+    bool has_takeover;     /* Take the session from a live owner if its epoch equals @takeover. */
     uint64_t takeover;
     uint64_t epoch;
 };
 
-/* PUT: what is not given gets its default. PATCH: it stays. DELETE: the id alone. */
+/* PUT resets omitted fields to their defaults, except that a paused schedule stays paused
+ * (FEATURE_LEVEL_KEPT_PAUSE). PATCH leaves omitted fields unchanged. DELETE uses only id. */
 struct schedule_operation {
     struct slice id;
-    struct slice cron;      /* base/os/cron.h; empty: not given. */
-    struct slice time_zone; /* Likewise. */
+    struct slice cron;      /* Cron expression (base/os/cron.h); empty if omitted. */
+    struct slice time_zone; /* Empty if omitted. */
     bool has_paused;
     bool is_paused;
-    struct slice task; /* What new_task_encode() gives; its id means nothing. Empty: not given. */
+    struct slice task; /* Output of new_task_encode(), whose id is ignored; empty if omitted. */
 };
 
-/* The time of a schedule has come, or is to be found out. Only done if it still waits for @was_ms.
- */
+/* Sets a schedule's next run time, and creates its task if a run is due. Has no effect unless
+ * the schedule's next_at_ms still equals @was_ms. */
 struct schedule_run {
     uint64_t namespace_id;
     struct slice id;
-    uint64_t was_ms; /* 0: its next time was not known. */
-    uint64_t run_ms; /* Create the task of this time; 0: none. */
+    uint64_t was_ms; /* 0 if the next run time had not been computed yet. */
+    uint64_t run_ms; /* Scheduled time of the task to create; 0 creates no task. */
     uint64_t next_ms;
 };
 
 struct runs_operation {
     uint32_t n_runs;
-    struct schedule_run *runs; /* Owned by who filled the struct; see command_close(). */
+    struct schedule_run *runs; /* Owned by the creator of this struct; see command_close(). */
 };
 
 #endif

@@ -15,7 +15,7 @@ static const char *const when_busy_words[WHEN_BUSY_KINDS + 1] = {"queue", "repla
 const char *const task_statuses[TASK_STATUSES + 1] = {"queued", "running", "succeeded", "failed",
                                                       "cancelled"};
 
-/* In the order of responses and exports. */
+/* The fields are listed in the order in which responses and exports show them. */
 const struct task_field task_fields[TASK_MAX_FIELDS + 1] = {
     {"id", TASK_FORM_ID, TASK_IS_REQUIRED | TASK_IS_SEGMENT, KEPT(id)},
     {"agent_id", TASK_FORM_ID, TASK_IN_SCHEDULE | TASK_IS_REQUIRED | TASK_IS_SEGMENT,
@@ -36,7 +36,8 @@ const struct task_field task_fields[TASK_MAX_FIELDS + 1] = {
      .shown_level = FEATURE_LEVEL_TASK_SETTINGS},
     {"timeout_ms", TASK_FORM_DURATION, SETTING, KEPT(timeout_ms), .least = 1, .most = LIMIT_TTL_MS,
      .shown_level = FEATURE_LEVEL_TASK_SETTINGS},
-    /* Not a delay: -1 often means "forever", and must not remove the task at once. */
+    /* Not TASK_FORM_DELAY: clients often send -1 for "forever". That must not become 0, which
+     * would remove the finished task immediately. */
     {"retention_ms", TASK_FORM_DURATION, SETTING, KEPT(retention_ms), .most = LIMIT_TTL_MS,
      .otherwise = TASK_DEFAULT_RETENTION_MS, .shown_level = FEATURE_LEVEL_TASK_SETTINGS},
     {"blocks", TASK_FORM_ID, 0, KEPT(blocks)},
@@ -88,7 +89,7 @@ static bool is_valid(const struct task_field *field, const void *value)
     case TASK_FORM_JSON:
         return text->size <= field->most;
     case TASK_FORM_WORD:
-        return true; /* Decoders check enums, because a later program may know more values. */
+        return true; /* Decoders check enums, because a newer version may add values. */
     default:
         return *number == field->otherwise || (*number >= field->least && *number <= field->most);
     }
@@ -112,9 +113,9 @@ bool task_row_has_valid_fields(const struct task_row *row)
     return task_child_conflict(row->parent, row->blocks, row->lane) == NULL;
 }
 
-/* --- In the log and in schedules --- */
+/* --- Encoding for the log and for schedules --- */
 
-/* Added to when_busy: max_backoff_ms and parent follow the other fields, in this order. */
+/* Flags ORed into when_busy. If set, max_backoff_ms and parent are appended, in this order. */
 #define HAS_MAX_BACKOFF 128U
 #define HAS_PARENT      64U
 

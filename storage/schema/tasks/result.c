@@ -1,7 +1,7 @@
 /*   polled    u8 kind, bytes id, [bytes row, bytes payload, bytes progress]
  *   created   u8 duplicate, bytes row
  *
- * What is in brackets is there only with POLLED_TASK. */
+ * The fields in brackets are present only for POLLED_TASK. */
 #include "storage/schema/tasks/result.h"
 
 #include "base/core/wire.h"

@@ -1,5 +1,5 @@
-/* Results that are lists: what a poll brought, and the tasks that were created. They end with their
- * bytes. Walking borrows from them. Pure, any thread. */
+/* The result lists of a poll and of task creation. A list has no count, and ends where its bytes
+ * end. Decoded entries borrow from those bytes. Pure, any thread. */
 #ifndef HOLDFAST_STORAGE_TASKS_RESULT_H
 #define HOLDFAST_STORAGE_TASKS_RESULT_H
 
@@ -8,26 +8,26 @@
 
 /* Stored: never change or reuse a number. */
 enum polled_kind {
-    POLLED_TASK = 0,      /* To be started. */
-    POLLED_CANCELLED = 1, /* To be wound down. */
-    POLLED_GONE = 2,      /* To be dropped. */
+    POLLED_TASK = 0,      /* The worker should start the task. */
+    POLLED_CANCELLED = 1, /* The worker should stop the work, and end the task. */
+    POLLED_GONE = 2,      /* The worker no longer holds the task, and should drop it. */
     POLLED_KINDS
 };
 
 struct polled {
     enum polled_kind kind;
     struct slice id;
-    /* With POLLED_TASK: */
+    /* The remaining fields are set only for POLLED_TASK. */
     struct task_row row;
-    struct slice payload;  /* JSON; empty: null. */
-    struct slice progress; /* Likewise. */
+    struct slice payload;  /* JSON; empty means null. */
+    struct slice progress; /* JSON; empty means null. */
 };
 
 void polled_add(struct buffer *list, const struct polled *polled);
-/* The next one of a row of the kind ROW_POLLED; @walk starts as the row. False behind the last. */
+/* Read the next entry of a ROW_POLLED result; false after the last. @walk starts as the row. */
 bool polled_next(struct slice *walk, struct polled *polled);
 
-/* Why an epoch is not that of its task. The name is the text of OUTCOME_FENCED. */
+/* Why a task epoch was rejected. The reason's name is the text of an OUTCOME_FENCED result. */
 enum fence_reason {
     FENCE_NO_TASK,
     FENCE_RESTORED,
@@ -44,19 +44,20 @@ enum fence_reason {
 };
 const char *fence_reason_name(enum fence_reason reason);
 
-/* The number of OUTCOME_BUSY: why its task is in the way. */
+/* Why the task named in an OUTCOME_BUSY result conflicts with the new task. Sent in
+ * result.number. */
 enum busy_cause {
-    BUSY_LANE = 0,   /* It is unfinished, and in the lane of the new task. */
-    BUSY_BLOCKED = 1 /* The new task is to block it, but it may have started. */
+    BUSY_LANE = 0,   /* The named task is unfinished, and in the new task's lane. */
+    BUSY_BLOCKED = 1 /* The new task should block the named task, which may have started. */
 };
 
 struct created_task {
-    bool is_duplicate; /* It was there already. */
+    bool is_duplicate; /* The task existed before this request. */
     struct task_row row;
 };
 
 void created_add(struct buffer *list, const struct created_task *created);
-/* The same for ROW_TASKS. */
+/* Read the next entry of a ROW_TASKS result; false after the last. @walk starts as the row. */
 bool created_next(struct slice *walk, struct created_task *created);
 
 #endif

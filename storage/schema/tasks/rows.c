@@ -2,7 +2,7 @@
 
 #include "storage/kv/row_format.h"
 
-/* In the order in which they are written: see row_format.h before you change one. */
+/* The fields in their stored order. Read row_format.h before changing these tables. */
 static const struct row_field agent_row_fields[] = {
     ROW_FIELD(agent_row, id),
     ROW_FIELD(agent_row, object_id),

@@ -6,32 +6,35 @@
 
 struct agent_row {
     struct slice id;
-    uint64_t object_id; /* Never used twice. */
+    uint64_t object_id; /* Never reused. */
     struct slice metadata;
-    uint64_t max_running;     /* 0: null. */
-    uint64_t paused_until_ms; /* 0: null. */
+    uint64_t max_running;     /* 0 means unlimited. */
+    uint64_t paused_until_ms; /* 0 if no pause is set. */
     uint64_t revision;
     uint64_t created_at_ms;
-    uint64_t max_starts_per_minute; /* 0: null. */
-    bool is_manual;                 /* Its tasks are for people, so long waits are normal. */
+    uint64_t max_starts_per_minute; /* 0 means unlimited. */
+    bool is_manual;                 /* People handle its tasks, so long waits are normal. */
 };
 
-/* Apart from the row, as each step of a task changes them. */
+/* An agent's counters. Stored separately from agent_row, because every task transition changes
+ * them. */
 struct agent_counts {
-    uint64_t instances; /* That are alive. */
-    uint64_t tasks;     /* That are stored, ended ones too. */
+    uint64_t instances; /* Number of live instances. */
+    uint64_t tasks;     /* Number of stored tasks, including finished ones. */
     uint64_t queued;
     uint64_t running;
-    /* That are stored. Below FEATURE_LEVEL_AGENT_COUNTS they only grow: agent_correct_counts(). */
+    /* Numbers of stored finished tasks. Below FEATURE_LEVEL_AGENT_COUNTS they are never
+     * decremented; see agent_correct_counts(). */
     uint64_t succeeded;
     uint64_t failed;
     uint64_t cancelled;
-    /* No task that is ready has a lower place_number. So nobody who looks for the first one passes
-     * by all that were taken, which leave marks until the state is flushed. */
+    /* Lower bound of the place_number of all ready tasks. Seeking from here skips the deletion
+     * markers that dequeued tasks leave until the state is flushed. */
     uint64_t ready_from;
-    uint64_t left_at_ms;        /* When the last instance that was alive ended; 0: none has. */
-    uint64_t last_failed_at_ms; /* When a task last got the status "failed"; 0: null. */
-    /* The time slot that the last start under max_starts_per_minute used (agent.c); 0: none. */
+    uint64_t left_at_ms;        /* When @instances last dropped to 0; 0 if it never has. */
+    uint64_t last_failed_at_ms; /* When a task last got the status "failed"; 0 if never. */
+    /* Time slot used by the last start under max_starts_per_minute (agent.c); 0 if there was
+     * none. */
     uint64_t start_slot_us;
 };
 
@@ -40,13 +43,13 @@ struct instance_row {
     struct slice agent_id;
     uint64_t epoch;
     uint64_t ttl_ms;
-    struct slice address; /* Empty: null. */
+    struct slice address; /* Empty means null. */
     struct slice metadata;
     uint64_t created_at_ms;
-    uint64_t forget_at_ms; /* 0: its lease has not ended. */
+    uint64_t forget_at_ms; /* When to delete this row; 0 until the lease has ended. */
 };
 
-/* A registration whose lease has not ended; found by its epoch. */
+/* The active lease of an instance, keyed by the instance's epoch. */
 struct lease_row {
     uint64_t namespace_id;
     struct slice agent_id;
@@ -54,66 +57,68 @@ struct lease_row {
     uint64_t ttl_ms;
 };
 
-/* Where a queued task stands. Stored: never change or reuse a number. */
+/* The queue that a task is in. Stored: never change or reuse a number. */
 enum task_place {
-    PLACE_NONE = 0, /* It waits for a time or another task; or is not queued. */
-    PLACE_LANE = 1, /* Behind others of its lane. */
+    PLACE_NONE = 0, /* The task waits for a time or for other tasks, or is not queued. */
+    PLACE_LANE = 1, /* The task waits for its turn in its lane. */
     PLACE_READY = 2,
     TASK_PLACES
 };
 
 struct task_row {
     struct slice id;
-    uint64_t object_id; /* Never used twice; rises with creation. */
+    uint64_t object_id; /* Never reused; increases in order of creation. */
     struct slice agent_id;
     uint64_t agent_object_id;
-    struct slice type; /* Empty: null, as in the next four. */
+    struct slice type; /* Empty means null, here and in the next four fields. */
     struct slice session_id;
     struct slice user_id;
     struct slice lane;
     struct slice blocks; /* The task that waits for this one. */
     uint64_t parallel;
-    uint64_t blocked_by; /* Tasks that it waits for. */
+    uint64_t blocked_by; /* Number of unfinished tasks that block this one. */
     uint64_t priority;
     enum task_status status;
     uint64_t attempt;
     uint64_t max_attempts;
     uint64_t backoff_ms;
-    uint64_t max_backoff_ms; /* 0: null. */
-    uint64_t timeout_ms;     /* 0: null. */
+    uint64_t max_backoff_ms; /* 0 if not set. */
+    uint64_t timeout_ms;     /* 0 if there is no timeout. */
     uint64_t retention_ms;
-    uint64_t epoch;           /* 0: no worker has had it. */
-    struct slice holder;      /* The instance's id; empty: null. */
-    uint64_t holder_epoch;    /* Its registration. */
-    uint64_t cancelled_at_ms; /* When its worker was asked to end it; 0: it was not. */
-    struct slice error_type;  /* Empty: null. */
+    uint64_t epoch; /* Fencing token; 0 in a new task. */
+    /* Id of the instance that holds or last held the task; may be empty. */
+    struct slice holder;
+    uint64_t holder_epoch;    /* Epoch of the holder's registration. */
+    uint64_t cancelled_at_ms; /* When the running task was asked to cancel; otherwise 0. */
+    struct slice error_type;  /* Empty means null. */
     struct slice error_message;
     uint64_t run_at_ms;
     uint64_t created_at_ms;
-    uint64_t started_at_ms; /* Of the last attempt; 0: null. */
-    uint64_t ended_at_ms;   /* 0: null. */
+    uint64_t started_at_ms; /* Start of the last attempt; 0 if there was none. */
+    uint64_t ended_at_ms;   /* 0 while the task is unfinished. */
     uint64_t revision;
-    uint64_t payload_bytes; /* Of the documents that are stored apart; 0: null. */
+    /* Sizes of the four documents that are stored apart from the row; 0 if one is absent. */
+    uint64_t payload_bytes;
     uint64_t progress_bytes;
     uint64_t result_bytes;
     uint64_t attempts_bytes;
-    /* If its last changes were side effects of actions on many tasks, such as moving up in its
-     * lane: its revision before them. Else 0. */
+    /* If the latest changes were side effects of bulk actions, such as moving up in the lane,
+     * the revision before those changes. Otherwise 0. */
     uint64_t revision_before_bulk;
-    bool has_earlier_parts; /* An import brought parts or children before the task itself. */
-    /* Where it stands. All records by which it is found follow from these (task.c). */
-    bool is_active; /* It has one of its lane's places, from its turn to its end. */
-    bool was_ended; /* The task that it blocks was told. */
+    bool has_earlier_parts; /* An import created parts or children before the task itself. */
+    /* Scheduling state, from which task.c derives the task's index entries. */
+    bool is_active; /* The task occupies one of its lane's slots, from its turn until it ends. */
+    bool was_ended; /* The blocked task's blocked_by no longer counts this task. */
     enum task_place place;
-    uint64_t place_number; /* What it is sorted by there. */
-    uint64_t due_ms;       /* The next time at which something happens to it; 0: none. */
-    uint64_t steps;        /* Its records of steps and waits. */
+    uint64_t place_number; /* Sort key within the lane or the ready queue. */
+    uint64_t due_ms;       /* Next start, timeout, cancel deadline or removal; 0 if none. */
+    uint64_t steps;        /* Number of step and wait records. */
     uint64_t step_bytes;
-    struct slice suspended_on; /* The wait that it is queued for; empty: null. */
-    struct slice parent;       /* Empty: null. */
-    uint64_t children;         /* Those that are unfinished. */
-    bool is_parent;            /* It has or had children. */
-    bool waits_for_children;   /* It is suspended, and becomes due when the last child ends. */
+    struct slice suspended_on; /* Name of the wait that suspends the task; otherwise empty. */
+    struct slice parent;       /* Id of the parent task; empty if there is none. */
+    uint64_t children;         /* Number of unfinished children. */
+    bool is_parent;            /* The task has or had children. */
+    bool waits_for_children;   /* The suspended task becomes due when its last child ends. */
 };
 
 /* Stored: never change or reuse a number. */
@@ -127,56 +132,56 @@ enum step_status {
     STEP_STATUSES
 };
 
-/* Their names. Both end with NULL. */
+/* Names of the step kinds and statuses. Both arrays are NULL-terminated. */
 extern const char *const step_kinds[STEP_KINDS + 1];
 extern const char *const step_statuses[STEP_STATUSES + 1];
 
-/* A step or a wait of a task. Only one that is waiting changes. */
+/* A step or a wait of a task. The record is immutable unless its status is STEP_WAITING. */
 struct step_row {
     enum step_kind kind;
     enum step_status status;
     struct slice name;
-    uint64_t seq;       /* From 1, in the order of creation. */
-    struct slice value; /* JSON; empty: null. */
+    uint64_t seq;       /* Position in the order of creation, starting at 1. */
+    struct slice value; /* JSON; empty means null. */
     struct slice error_type;
     struct slice error_message;
-    uint64_t until_ms; /* The deadline of a wait; 0: null. */
+    uint64_t until_ms; /* The deadline of a wait; 0 if there is none. */
     uint64_t created_at_ms;
-    uint64_t ended_at_ms; /* 0: null. */
+    uint64_t ended_at_ms; /* 0 while the record is waiting. */
 };
 
 /* An attempt that did not succeed. */
 struct attempt_row {
     uint64_t attempt;
-    struct slice holder;    /* The instance's id; empty: no worker had the task. */
-    uint64_t started_at_ms; /* 0: likewise. */
+    struct slice holder;    /* The instance's id; empty if no worker held the task. */
+    uint64_t started_at_ms; /* 0 if no worker held the task. */
     uint64_t ended_at_ms;
-    struct slice error_type; /* Empty: null. */
+    struct slice error_type; /* Empty means null. */
     struct slice error_message;
 };
 
-/* Of the tasks of one agent that must not run side by side; there while one of them is unfinished.
- */
+/* A lane: tasks of one agent with limited concurrency. The row exists only while the lane has an
+ * unfinished task. */
 struct lane_row {
     uint64_t unfinished;
     uint64_t active;
-    uint64_t waiting; /* With PLACE_LANE. */
+    uint64_t waiting; /* Number of tasks with PLACE_LANE. */
     uint64_t next_number;
-    struct slice newest;   /* The task that was created last. */
-    uint64_t first_number; /* None that waits has a lower place_number. */
+    struct slice newest;   /* Id of the most recently created task. */
+    uint64_t first_number; /* Lower bound of the place_number of all waiting tasks. */
 };
 
 struct schedule_row {
     struct slice id;
     struct slice cron;
     struct slice time_zone;
-    struct slice task; /* As in struct schedule_operation. */
+    struct slice task; /* The task template, as written by new_task_encode(). */
     bool is_paused;
-    uint64_t next_at_ms; /* 0: it is paused, or the leader is to find it out. */
-    uint64_t last_at_ms; /* The last time for which it created a task; 0: none. */
+    uint64_t next_at_ms; /* 0 if paused, or if the leader has yet to compute the time. */
+    uint64_t last_at_ms; /* Scheduled time of the last run; 0 if there was none. */
     uint64_t revision;
     uint64_t created_at_ms;
-    bool is_parked; /* It was imported, and is not yet among those that are due. */
+    bool is_parked; /* The schedule was imported, and is not yet in the index of due schedules. */
 };
 
 struct retried_row {
@@ -190,8 +195,8 @@ struct bulk_row {
     enum bulk_action action;
     enum task_status status;
     uint64_t changed;
-    uint64_t next;              /* The object id at which to continue; 0: no task is left. */
-    uint64_t imported_revision; /* Of the namespace: an import gives tasks other object ids. */
+    uint64_t next;              /* The object id at which to continue; 0 if no task is left. */
+    uint64_t imported_revision; /* Copied from the namespace: an import changes the object ids. */
 };
 
 ROW_CODEC(agent_row);
