@@ -1,7 +1,7 @@
-/* What workers and others say of one task: its end, its progress, that it shall stop or start over.
+/* Operations on one task: complete, fail, release, progress, cancel and retry.
  *
- * Only the epoch counts: whoever names the current one may end the task, also if its lease has
- * ended meanwhile and nobody has taken the task since. */
+ * The epoch decides, not the lease. A request with the current epoch may end the task even after
+ * the worker's lease has expired, as long as no other worker has taken the task. */
 #include "storage/tasks/action.h"
 
 #include "base/core/mutation.h"
@@ -49,7 +49,7 @@ bool action_is_by_holder(const struct execution *execution, const struct task_op
     return false;
 }
 
-/* Does @given name the current epoch of an unfinished task? */
+/* True if @given has the current epoch of an unfinished task. Otherwise sets OUTCOME_FENCED. */
 static bool is_current(const struct execution *execution, const struct task_operation *given,
                        const struct task_row *row, struct operation_result *result)
 {
@@ -57,14 +57,14 @@ static bool is_current(const struct execution *execution, const struct task_oper
         return true;
     }
     if (row->steps > 0 && task_has_started(row)) {
-        /* Anyone else would skip the rest of its handler. */
+        /* Only the holder may end a task with steps: anyone else would skip the remaining steps. */
         return action_is_by_holder(execution, given, row, result);
     }
     return epoch_is_current(row, given->epoch, execution->numbers_above, result);
 }
 
-/* Repeated alone, it has its first answer; in a transaction, the other effects must not come twice.
- */
+/* True if this completion repeats a successful one, and can succeed again. A repeat inside a
+ * transaction is fenced instead, so that the other operations are not applied twice. */
 static bool is_repeated(const struct execution *execution, const struct task_operation *given,
                         const struct task_row *row)
 {
@@ -127,7 +127,7 @@ static enum status give_back(struct execution *execution, const struct operation
         row.error_message = given->error_message;
     }
     status = life_return(execution, how, &was, &row);
-    /* A task that has failed for good, or was cancelled, does not wait. */
+    /* Count an outage wait only if the task was requeued, not if it failed or was cancelled. */
     if (row.status == TASK_QUEUED && slice_equals_string(row.error_type, TASK_ERROR_OUTAGE)) {
         execution->outage_waits++;
     }

@@ -50,7 +50,7 @@ static enum status count_by_status(struct txn *txn, uint64_t namespace_id, struc
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* No count is ever too low, so all are right if their sum is. */
+/* A count can only be too high, so if the sum is correct, every count is. */
 enum status agent_correct_counts(struct txn *txn, uint64_t namespace_id, struct slice id,
                                  struct agent_counts *counts)
 {
@@ -64,7 +64,8 @@ enum status agent_correct_counts(struct txn *txn, uint64_t namespace_id, struct 
     if (status == STATUS_OK) {
         status = count_by_status(txn, namespace_id, id, TASK_CANCELLED, &counts->cancelled);
     }
-    counts->succeeded = n_ended - counts->failed - counts->cancelled; /* They have no index. */
+    /* Succeeded tasks have no index to count. */
+    counts->succeeded = n_ended - counts->failed - counts->cancelled;
     return status;
 }
 
@@ -80,9 +81,9 @@ static uint64_t start_interval_us(const struct agent_row *row)
     return (US_PER_MINUTE + row->max_starts_per_minute - 1) / row->max_starts_per_minute;
 }
 
-/* Each start uses a time slot, one interval after that of the start before. A slot can be used once
- * its time has come, and only the unused slots of one second are saved. As the last slot is stored
- * instead of the next, a new limit applies at once. */
+/* The rate limiter. Each start uses a time slot one interval after the previous start's slot. A
+ * slot is usable once its time has come, and at most one second's worth of unused slots accumulate.
+ * The last slot is stored instead of the next, so a changed limit applies at once. */
 static uint64_t next_slot_us(const struct agent_row *row, const struct agent_counts *counts,
                              uint64_t now_ms)
 {
@@ -203,7 +204,7 @@ static uint64_t *ended(struct agent_counts *counts, enum task_status status)
     return NULL;
 }
 
-/* The stored task @was leaves its status. */
+/* Decrement the count for the status of @was, if that task was finished. */
 static enum status count_out_ended(struct execution *execution, const struct task_row *was,
                                    struct agent_counts *counts)
 {
@@ -299,7 +300,7 @@ enum status agent_count_instance(struct execution *execution, uint64_t agent, bo
 
     if (status == STATUS_OK) {
         CHECK(is_alive || counts->instances > 0);
-        counts->instances += is_alive ? 1 : UINT64_MAX; /* Sums wrap around. */
+        counts->instances += is_alive ? 1 : UINT64_MAX; /* Wraps around to subtract 1. */
         execution->counters.instances += is_alive ? 1 : UINT64_MAX;
         counts->left_at_ms = counts->instances == 0 ? execution->now_ms : counts->left_at_ms;
     }
@@ -308,8 +309,9 @@ enum status agent_count_instance(struct execution *execution, uint64_t agent, bo
 
 /* --- The operations --- */
 
-/* False: nothing is to be done, as *@status or @result says. An agent that is missing and need not
- * be there has object id 0. */
+/* Read the agent and check the preconditions. Returns false if the caller must stop, with an
+ * error in *@status or a rejection in @result. Unless @is_needed, a missing agent yields object_id
+ * 0. */
 static bool find_for(struct execution *execution, const struct operation *operation, bool is_needed,
                      struct agent_row *row, struct operation_result *result, enum status *status)
 {
@@ -328,7 +330,7 @@ static bool find_for(struct execution *execution, const struct operation *operat
     return preconditions_hold(&operation->preconditions, row->revision, 0, result);
 }
 
-/* What was given; the metadata is in @row already. */
+/* Apply the fields set in @given and save the agent. The caller has already set row->metadata. */
 static enum status save_given(struct execution *execution, const struct agent_operation *given,
                               struct agent_row *row, struct operation_result *result)
 {
@@ -423,7 +425,7 @@ static enum status remove_records(struct execution *execution, uint64_t namespac
             return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
         }
     }
-    /* Its instances whose leases have ended are of no more use. */
+    /* Maintenance later removes the agent's remaining instance rows. */
     return purge_add_agent(txn, row->object_id);
 }
 

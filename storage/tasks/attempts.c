@@ -1,4 +1,4 @@
-/*   attempts   each attempt_row as wire_put_bytes() writes it */
+/* The record is a sequence of encoded attempt_rows, each written with wire_put_bytes(). */
 #include "storage/tasks/attempts.h"
 
 #include "base/core/wire.h"
@@ -92,7 +92,9 @@ enum status attempts_resume(struct execution *execution, struct task_row *row)
     }
     last = &history.attempts[history.n - 1];
     if (last->started_at_ms != row->started_at_ms || !slice_equals(last->holder, row->holder)) {
-        return STATUS_OK; /* An earlier attempt was lost; the worker of this one has left. */
+        /* The entry is for an earlier attempt. The current one has none: its worker
+         * unregistered. */
+        return STATUS_OK;
     }
     history.n--;
     return write_history(execution->txn, row, &history);

@@ -1,22 +1,22 @@
-/* The last LIMIT_KEPT_ATTEMPTS attempts of a task that did not succeed, oldest first. They are one
- * record beside the task's row, like its payload, so a task that succeeds at once has none.
+/* A task's attempt history: its last LIMIT_KEPT_ATTEMPTS unsuccessful attempts, oldest first. The
+ * history is a separate record, like the payload, so a task that succeeds at once has none.
  *
- * Only the apply thread writes. task_save() has to follow, as the row has the record's size. */
+ * Only the apply thread writes. Call task_save() after a write, as the row stores the size. */
 #ifndef HOLDFAST_STORAGE_TASKS_ATTEMPTS_H
 #define HOLDFAST_STORAGE_TASKS_ATTEMPTS_H
 
 #include "storage/tasks/task.h"
 
-/* Read the next attempt. @walk starts as the text TASK_ATTEMPTS, from which @attempt borrows. False
- * after the last one, or if the record is damaged: then @walk is not empty. Any thread. */
+/* Read the next attempt, which borrows from @walk. @walk starts as the TASK_ATTEMPTS record.
+ * Returns false at the end, or if the record is corrupt (then @walk is not empty). Any thread. */
 bool attempts_next(struct slice *walk, struct attempt_row *attempt);
 
-/* The present attempt of @row ends with this error. Nothing is kept below
+/* Append the current attempt of @row to the history, with the given error. Does nothing below
  * FEATURE_LEVEL_ATTEMPT_HISTORY. */
 MUST_USE enum status attempts_add(struct execution *execution, struct task_row *row,
                                   struct slice error_type, struct slice error_message);
 
-/* A worker that was taken for lost continues the present attempt: remove its entry. */
+/* Remove the current attempt from the history, because its worker, presumed lost, has returned. */
 MUST_USE enum status attempts_resume(struct execution *execution, struct task_row *row);
 
 #endif

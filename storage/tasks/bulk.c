@@ -1,9 +1,9 @@
-/* Retry, cancel or purge many tasks of an agent. One operation is one step of bounded size: it
- * walks an index of the agent's tasks in the order of creation, and says where to continue.
+/* Bulk actions: retry, cancel or purge many tasks of an agent. One operation handles a bounded
+ * batch: it walks an index of the agent's tasks in creation order, and returns where to continue.
  *
- * Tasks that changed after the client's max_revision are left alone. The action itself also changes
- * other tasks: when it cancels the first task of a lane, the next one moves up. Such a change must
- * not protect a task from the action, so task_save() keeps the revision before it. */
+ * Tasks that changed after the client's max_revision are skipped. But the action itself changes
+ * other tasks: cancelling the first task of a lane moves the next one up. Such a side effect must
+ * not exempt that task, so task_save() keeps its previous revision in revision_before_bulk. */
 #include "storage/state/quota_check.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/join.h"
@@ -18,7 +18,7 @@ static bool is_selected(const struct bulk_operation *given, const struct task_ro
            (!given->has_type || slice_equals(type, given->type));
 }
 
-/* Adds 1 to @changed, unless the task has to stay. */
+/* Apply @action to the task and increment *@changed. A purge skips tasks that are still needed. */
 static enum status act(struct execution *execution, enum bulk_action action, struct task_row *row,
                        uint64_t *changed)
 {
@@ -37,11 +37,11 @@ static enum status act(struct execution *execution, enum bulk_action action, str
     return task_save(execution, row, NULL);
 }
 
-/* The first task in the index whose object id is at least @from. STATUS_END: there is none. */
+/* Read the first indexed task whose object id is at least @from. STATUS_END if there is none. */
 static enum status find_next(struct execution *execution, const struct bulk_operation *given,
                              uint64_t from, struct task_row *row)
 {
-    /* Tasks that succeeded have no index of their own. */
+    /* Succeeded tasks have no status index, so scan all tasks of the agent. */
     unsigned index = given->status == TASK_SUCCEEDED
                          ? TASK_BY_AGENT
                          : TASK_BY_AGENT_STATUS + (unsigned)given->status;
@@ -62,7 +62,7 @@ static uint64_t most_changes(const struct execution *execution, enum bulk_action
     uint64_t room = action == BULK_RETRY ? quota_room_for_tasks(execution) : UINT64_MAX;
 
     if (room == 0) {
-        return 1; /* Then the quota refuses the request. */
+        return 1; /* Retry one task anyway, so that the quota check rejects the request. */
     }
     return room < LIMIT_BULK_CHANGED_TASKS ? room : LIMIT_BULK_CHANGED_TASKS;
 }
@@ -89,7 +89,8 @@ static enum status take_step(struct execution *execution, const struct bulk_oper
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* False: nothing is to be done, as *@status or @result says. */
+/* Check that the agent exists and meets the preconditions. Returns false if the caller must
+ * stop, with an error in *@status or a rejection in @result. */
 static bool find_agent(struct execution *execution, const struct operation *operation,
                        struct slice id, struct operation_result *result, enum status *status)
 {
@@ -132,7 +133,8 @@ enum status execute_agent_bulk(struct execution *execution, const struct operati
     return status;
 }
 
-/* The retry of all failed tasks, without a selection or a cursor. Level 2 has it too. */
+/* Retry failed tasks without a filter or cursor. Unlike AGENT_BULK, this works at feature level
+ * 2. */
 enum status execute_agent_retry(struct execution *execution, const struct operation *operation,
                                 struct operation_result *result)
 {

@@ -1,11 +1,11 @@
-/* Creating tasks, all or none of a request:
+/* Creates the tasks of a request atomically, in two passes:
  *
- * 1. Each is written without a place: a known id brings back its task, and a lane that is busy may
- *    have the new one refused, or give its content to the one that waits there already.
- * 2. When all are there, each begins to wait. So one that is blocked by later ones does not start.
- *    Without such ones it waits from the beginning, which saves a write.
+ * 1. Write each task without queueing it. If its id exists, the existing task is returned. If its
+ *    lane is busy, the new task may be rejected, or may replace the contents of a waiting task.
+ * 2. Queue the tasks once all exist, so that a task blocked by later ones does not start. If no
+ *    new task has "blocks", pass 1 queues them directly, which saves a write.
  *
- * The machine takes back what was written if one is refused. */
+ * If any task is rejected, the state machine rolls back all writes. */
 #include "base/core/check.h"
 #include "storage/schema/feature.h"
 #include "storage/schema/tasks/new_task.h"
@@ -18,11 +18,11 @@
 struct creation {
     struct execution *execution;
     struct operation_result *result;
-    uint64_t first_object_id; /* Tasks of this request have it, or a higher one. */
-    uint32_t nth;             /* The one that is being created. */
+    uint64_t first_object_id; /* Tasks created by this request have at least this object id. */
+    uint32_t nth;             /* Index of the task being created. */
     uint32_t n_created;
     bool has_blockers; /* One of the new tasks blocks another. */
-    /* The parent of the last new children. Its row is written once for all of them. */
+    /* The parent of the latest run of new children. Its row is written once for the whole run. */
     struct slice parent;
     uint32_t n_children;
 };
@@ -45,7 +45,8 @@ static uint64_t first_time(const struct execution *execution, const struct new_t
 
 /* --- A busy lane --- */
 
-/* The last task that waits in the lane or is active there; none: *id stays. */
+/* Set *@id to the lane's last active or last waiting task, depending on @is_active. Leaves *@id
+ * unchanged if there is none. */
 static enum status find_last(struct execution *execution, uint64_t agent, struct slice lane,
                              bool is_active, struct slice *id)
 {
@@ -67,7 +68,8 @@ static enum status find_last(struct execution *execution, uint64_t agent, struct
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* A lane remembers its newest task by id. After that task is removed, any other can get the id. */
+/* True if @row is not in this lane. A lane refers to its newest task by id, and an unrelated
+ * task may reuse that id after the task is removed. */
 static bool is_elsewhere(const struct execution *execution, const struct task_row *row,
                          uint64_t agent, struct slice lane)
 {
@@ -75,8 +77,9 @@ static bool is_elsewhere(const struct execution *execution, const struct task_ro
            (row->agent_object_id != agent || !slice_equals(row->lane, lane));
 }
 
-/* The newest task of the lane that has not ended. Only if that one was cancelled, others have to be
- * looked at; of these, those that wait for a time or a task are not found. */
+/* Set *@newest, initially lane_row.newest, to the lane's newest unfinished task. If that task
+ * has ended, this searches the lane's entries, which omit delayed or blocked tasks without a
+ * slot. */
 static enum status find_newest(struct execution *execution, uint64_t agent, struct slice lane,
                                struct slice *newest)
 {
@@ -94,7 +97,8 @@ static enum status find_newest(struct execution *execution, uint64_t agent, stru
     return status == STATUS_OK ? find_last(execution, agent, lane, false, newest) : status;
 }
 
-/* A replacing payload must not inherit results, or an early signal. */
+/* Tasks with steps, signals or children count as started, so that a replacing payload cannot
+ * inherit their results or an early signal. */
 static bool counts_as_started(const struct execution *execution, const struct task_row *row)
 {
     return execution->feature_level >= FEATURE_LEVEL_EVER_STARTED
@@ -128,13 +132,14 @@ static enum status interrupt(struct execution *execution, uint64_t agent, struct
     cursor_close(cursor);
     status = status == STATUS_END ? STATUS_OK : status;
     for (unsigned i = 0; i < n && status == STATUS_OK; i++) {
-        /* The end of one may have started another; none of them is among these. */
+        /* Cancelling a task may activate a waiting one, but that is never one of @rows. */
         status = life_cancel(execution, &rows[i]);
     }
     return status;
 }
 
-/* Another task must not lose the part that it is to wait for. */
+/* True if @given may replace the contents of @row. If @given blocks a task, @row must block the
+ * same one, or that task would lose a part that it should wait for. */
 static bool can_stand_in(const struct execution *execution, const struct task_row *row,
                          const struct new_task *given)
 {
@@ -144,7 +149,8 @@ static bool can_stand_in(const struct execution *execution, const struct task_ro
             slice_equals(row->blocks, given->blocks));
 }
 
-/* What describes the new payload goes with it, and nothing of the old one stays. */
+/* Copy the settings of @given into the replaced task, and clear its error, progress and
+ * attempts. */
 static enum status take_description(struct execution *execution, const struct new_task *given,
                                     struct task_row *row)
 {
@@ -152,9 +158,9 @@ static enum status take_description(struct execution *execution, const struct ne
 
     row->error_type = slice_of(NULL, 0);
     row->error_message = slice_of(NULL, 0);
-    life_set_priority(row, given->priority); /* First: it needs the previous priority. */
+    life_set_priority(row, given->priority); /* Must come first: it reads the old priority. */
     new_task_copy(given, TASK_IS_REPLACED, row);
-    if (row->holder.size > 0) { /* Its worker has left, and could still complete the old payload. */
+    if (row->holder.size > 0) { /* Keep the departed worker from completing the old payload. */
         life_end_epoch(execution, row);
     }
     status = task_write_text(execution->txn, row, TASK_PROGRESS, slice_of(NULL, 0));
@@ -163,7 +169,7 @@ static enum status take_description(struct execution *execution, const struct ne
                : status;
 }
 
-/* If the newest task of the lane has not started, it gets the content of the new one. */
+/* Replace the contents of the lane's newest task with those of @given, if can_stand_in() allows. */
 static enum status replace(struct execution *execution, uint64_t agent, struct slice newest,
                            const struct new_task *given, bool *replaced)
 {
@@ -191,8 +197,8 @@ static enum status replace(struct execution *execution, uint64_t agent, struct s
     return status == STATUS_OK ? task_save(execution, &was, &row) : status;
 }
 
-/* What the lane's unfinished tasks mean for a new one. Sets @stand_in to a task that takes its
- * place, or refuses it. */
+/* Apply when_busy if the lane has unfinished tasks. May reject the new task, or set @stand_in to
+ * the id of an existing task that has received its contents. */
 static enum status meet_lane(struct creation *creation, uint64_t agent,
                              const struct new_task *given, struct slice *stand_in)
 {
@@ -225,7 +231,7 @@ static enum status meet_lane(struct creation *creation, uint64_t agent,
     return status;
 }
 
-/* --- Making one --- */
+/* --- Creating one task --- */
 
 static void refuse_unknown(struct creation *creation, const char *name)
 {
@@ -237,8 +243,9 @@ static void refuse_unknown(struct creation *creation, const char *name)
     creation->result->text = buffer_slice(field);
 }
 
-/* The task that shall wait for the new one: it was made before it in this request, or waits for
- * others still; else it may have started. */
+/* Increment blocked_by of the task named in given->blocks. That task must have been created
+ * earlier in this request or still be blocked; otherwise it may have started, and the request is
+ * rejected. */
 static enum status block(struct creation *creation, const struct new_task *given)
 {
     struct execution *execution = creation->execution;
@@ -336,7 +343,7 @@ static enum status make(struct creation *creation, const struct agent_row *agent
     return status == STATUS_OK ? task_save(execution, NULL, &row) : status;
 }
 
-/* Gives the id of the task that there is now. */
+/* Create one task, and set *@id to the id of the new, existing or replaced task. */
 static enum status create(struct creation *creation, const struct new_task *given, struct slice *id)
 {
     struct execution *execution = creation->execution;
@@ -347,7 +354,8 @@ static enum status create(struct creation *creation, const struct new_task *give
 
     *id = given->id;
     if (status == STATUS_OK && life_is_only_followed(execution, &known)) {
-        status = task_save(execution, &known, NULL); /* Its id is free. */
+        /* The old task is past its retention, so its id can be reused. */
+        status = task_save(execution, &known, NULL);
         status = status == STATUS_OK ? STATUS_NOT_FOUND : status;
     }
     if (status != STATUS_NOT_FOUND) {
@@ -372,7 +380,8 @@ static enum status create(struct creation *creation, const struct new_task *give
 
 enum status life_create(struct execution *execution, const struct new_task *given)
 {
-    struct operation_result refusal = {0}; /* A busy lane: then there is none. */
+    /* The result is ignored: if a busy lane rejects the task, it is simply not created. */
+    struct operation_result refusal = {0};
     struct creation creation = {
         .execution = execution,
         .result = &refusal,
@@ -385,7 +394,7 @@ enum status life_create(struct execution *execution, const struct new_task *give
 
 /* --- The operation --- */
 
-/* A new task begins to wait; an earlier one is as it was. Adds it to the answer. */
+/* Pass 2: queue a new task if pass 1 did not. Appends the task, new or not, to the result. */
 static enum status begin(const struct creation *creation, struct slice id)
 {
     struct execution *execution = creation->execution;

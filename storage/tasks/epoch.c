@@ -3,7 +3,7 @@
 #include "storage/schema/tasks/result.h"
 #include "storage/tasks/task.h"
 
-/* Of a task that has failed or is queued again. */
+/* For a failed or requeued task, derive the reason from its last error, or return @otherwise. */
 static enum fence_reason reason_of_error(const struct task_row *row, enum fence_reason otherwise)
 {
     if (slice_equals_string(row->error_type, TASK_ERROR_WORKER_LOST) && row->holder.size > 0) {
@@ -63,7 +63,7 @@ enum status epoch_check_task(struct txn *txn, uint64_t namespace_id, uint64_t nu
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         return status;
     }
-    /* The caller finds the answer in the result. */
+    /* The outcome is reported in @result. */
     (void)epoch_is_current(status == STATUS_OK ? &row : NULL, preconditions->task_epoch,
                            numbers_above, result);
     return STATUS_OK;

@@ -1,4 +1,4 @@
-/* Whether an epoch that a request names is still that of its task, and if not, why. Any thread. */
+/* Checks a request's task epoch, and determines why a stale one is rejected. Any thread. */
 #ifndef HOLDFAST_STORAGE_TASKS_EPOCH_H
 #define HOLDFAST_STORAGE_TASKS_EPOCH_H
 
@@ -7,13 +7,13 @@
 #include "storage/schema/result.h"
 #include "storage/schema/tasks/rows.h"
 
-/* Is the task @row (NULL: there is none) unfinished, with the epoch @given? Epochs up to
- * @numbers_above are from before a restore. If not, @result gets OUTCOME_FENCED with the current
- * epoch, and the name of an enum fence_reason as its text. */
+/* True if the task @row (NULL if it does not exist) is unfinished and has the epoch @given. A
+ * stored epoch up to @numbers_above predates a restore, and counts as 0. On failure, @result gets
+ * OUTCOME_FENCED, the current epoch, and the name of a fence_reason as its text. */
 bool epoch_is_current(const struct task_row *row, uint64_t given, uint64_t numbers_above,
                       struct operation_result *result);
 
-/* The same for the task that @preconditions name, if they name one. */
+/* Apply epoch_is_current() to the task that @preconditions name, if any. */
 MUST_USE enum status epoch_check_task(struct txn *txn, uint64_t namespace_id,
                                       uint64_t numbers_above,
                                       const struct preconditions *preconditions,

@@ -1,5 +1,5 @@
-/*   held tasks   u64 namespace, then the id of each as wire_put_bytes() writes it; no record if
- * there is none */
+/* Record format: u64 namespace id, then each task id as written by wire_put_bytes(). An empty
+ * list has no record. */
 #include "storage/tasks/held.h"
 
 #include <string.h>
@@ -38,14 +38,15 @@ bool held_next(struct slice *walk, struct slice *id)
     return !reader.failed;
 }
 
-/* Generated ids have the same beginning, so the last byte tells most of them apart. */
+/* Generated ids share a prefix, so comparing the last byte first rejects most mismatches
+ * quickly. */
 static bool is_same_id(struct slice a, struct slice b)
 {
     return a.size == b.size && (a.size == 0 || a.data[a.size - 1] == b.data[b.size - 1]) &&
            slice_equals(a, b);
 }
 
-/* --- The copy --- */
+/* --- The working copy of a list --- */
 
 static struct slice ids_of(const struct held_copy *copy)
 {
@@ -82,7 +83,7 @@ static enum status save_copy(struct execution *execution)
     return status;
 }
 
-/* Save the copy of another list, if there is one, and copy the list of @epoch. */
+/* Load the list of @epoch into the working copy, after saving any other list that it holds. */
 static enum status load_copy(struct execution *execution, uint64_t epoch)
 {
     struct held_copy *copy = &execution->held;
@@ -166,7 +167,7 @@ enum status held_remove(struct execution *execution, uint64_t epoch, struct slic
         if (is_same_id(other, id)) {
             const size_t gap = ids.size - walk.size - offset;
 
-            /* Tasks mostly end in order, so moving the ids before the gap is the least work. */
+            /* Tasks usually finish in order, so it is cheapest to shift the preceding ids. */
             memmove(copy->ids.data + copy->start + gap, ids.data, offset);
             copy->start += gap;
             return end_change(execution);

@@ -11,7 +11,7 @@
 #include "storage/tasks/owner.h"
 
 #define FORGET_MS (24ull * 3600 * 1000)
-#define SEPARATOR '/' /* No id has it. */
+#define SEPARATOR '/' /* Ids cannot contain this character. */
 
 enum status instance_read(struct txn *txn, uint64_t agent, struct slice id,
                           struct instance_row *row)
@@ -25,7 +25,7 @@ enum status instance_read(struct txn *txn, uint64_t agent, struct slice id,
 
 /* --- Records --- */
 
-/* AGENT/INSTANCE: what the others know it by. */
+/* Build the name AGENT/INSTANCE, used in the change log and the due queue, in the buffer @place. */
 static struct slice name_of(const struct instance_row *row, struct key *place)
 {
     place->size = 0;
@@ -56,8 +56,9 @@ static enum status write_lease(struct execution *execution, const struct instanc
     return status;
 }
 
-/* Write @now in the place of @was, with its lease and the time at which it is forgotten; NULL:
- * there is none. Leaves the encoded row in execution->row. */
+/* Replace the instance row @was with @now, and update its lease and due-queue entry. @was is
+ * NULL for a new instance, and @now is NULL to delete it. Leaves the encoded row in
+ * execution->row. */
 static enum status save(struct execution *execution, uint64_t agent, const struct instance_row *was,
                         const struct instance_row *now)
 {
@@ -99,7 +100,8 @@ static enum status save(struct execution *execution, uint64_t agent, const struc
     return txn_put(execution->txn, key_slice(&key), buffer_slice(&execution->row));
 }
 
-/* Let others take what the registration holds, if it holds anything. */
+/* Have maintenance requeue any tasks held by registration @epoch. If @counts, each uses an
+ * attempt. */
 static enum status free_held(struct execution *execution, uint64_t epoch, bool counts)
 {
     struct held_tasks held;
@@ -111,8 +113,8 @@ static enum status free_held(struct execution *execution, uint64_t epoch, bool c
 
 /* --- The operations --- */
 
-/* For conditions, an instance exists while it is alive, and its epoch is its revision. False:
- * nothing is to be done, as *@status or @result says. */
+/* Check the ETag conditions. An instance counts as existing while it is alive, with its epoch as
+ * its revision. Returns false with an error in *@status or a rejection in @result. */
 static bool meets_conditions(struct execution *execution, const struct operation *operation,
                              struct operation_result *result, enum status *status)
 {
@@ -202,7 +204,7 @@ enum status execute_instance_leave(struct execution *execution, const struct ope
     return status == STATUS_OK ? save(execution, agent.object_id, &row, NULL) : status;
 }
 
-/* One of them; what is gone already is left alone. */
+/* End the lease of registration @epoch. Does nothing if the lease or its namespace is gone. */
 static enum status end_lease(struct execution *execution, uint64_t epoch)
 {
     struct key key = key_lease(epoch);
@@ -263,7 +265,7 @@ enum status instance_revive(struct execution *execution, uint64_t agent, struct 
 
 /* --- Maintenance --- */
 
-/* The worker of @row did not leave: its lease ended, or another process took its name. */
+/* Record that the worker of @row was lost: its lease ended, or another process took its name. */
 static enum status note_loss(struct execution *execution, struct task_row *row)
 {
     struct instance_row instance;
@@ -318,7 +320,7 @@ enum status instance_purge_held(struct execution *execution, const struct purge 
         }
         status = execution_enter_id(execution, held.namespace_id);
         if (status == STATUS_NOT_FOUND) {
-            *done = true; /* The namespace is deleted, and its tasks go with it. */
+            *done = true; /* The namespace was deleted; its purge removes the tasks. */
             status = STATUS_OK;
         } else if (status == STATUS_OK) {
             task_spend(budget);
@@ -351,10 +353,10 @@ enum status instance_forget(struct execution *execution, uint64_t namespace_id, 
                                slice_from(name, (size_t)(end - name.data) + 1), &row);
     }
     if (status == STATUS_NOT_FOUND) {
-        return STATUS_OK; /* Its agent was deleted, or it left. */
+        return STATUS_OK; /* The agent was deleted, or the instance has unregistered. */
     }
     if (status != STATUS_OK || row.forget_at_ms == 0 || row.forget_at_ms > execution->now_ms) {
-        return status; /* It has come back. */
+        return status; /* The read failed, or the instance has come back since. */
     }
     return save(execution, agent.object_id, &row, NULL);
 }
@@ -366,7 +368,7 @@ enum status instance_abandon(struct execution *execution, uint64_t namespace_id,
     (void)namespace_id;
     (void)name;
     *budget -= *budget > 0 ? 1 : 0;
-    return STATUS_OK; /* It goes with its agent. */
+    return STATUS_OK; /* The instance is purged together with its agent. */
 }
 
 enum status instance_purge_agent(struct execution *execution, const struct purge *purge,

@@ -1,7 +1,8 @@
 /* Instances: the running processes of an agent. Each has a registration, whose epoch is the
- * revision that made it, and a lease, which the leader watches (its end is OPERATION_LEASES_END).
+ * revision that created it, and a lease, which the leader ends with OPERATION_LEASES_END.
  *
- * Only the apply thread. Slices of a row that was read borrow until the end of the transaction. */
+ * Only the apply thread writes. The slices of a row are valid until the transaction ends.
+ */
 #ifndef HOLDFAST_STORAGE_TASKS_INSTANCE_H
 #define HOLDFAST_STORAGE_TASKS_INSTANCE_H
 
@@ -9,27 +10,27 @@
 #include "storage/state/execution.h"
 #include "storage/state/expiry.h"
 
-/* STATUS_NOT_FOUND. */
+/* Read an instance, even one whose lease has ended. Returns STATUS_NOT_FOUND if there is no row. */
 MUST_USE enum status instance_read(struct txn *txn, uint64_t agent, struct slice id,
                                    struct instance_row *row);
 
-/* The lease of an instance that polls has ended, but nobody took its name: it goes on. */
+/* Restore the ended lease of an instance that polls again before another process took its name. */
 MUST_USE enum status instance_revive(struct execution *execution, uint64_t agent,
                                      struct instance_row *row);
 
-/* What a registration held returns to the queues, in steps; see noun.h. */
+/* Maintenance callback that requeues the tasks of an ended registration; see noun.h. */
 MUST_USE enum status instance_purge_held(struct execution *execution, const struct purge *purge,
                                          uint32_t *budget, bool *done);
 
-/* An instance is forgotten a day after its lease ended; see noun.h. @name: AGENT/INSTANCE. */
+/* Delete the instance @name (AGENT/INSTANCE) one day after its lease ended; see noun.h. */
 MUST_USE enum status instance_forget(struct execution *execution, uint64_t namespace_id,
                                      struct slice name, uint32_t *budget);
 
-/* The same in a namespace that is deleted. */
+/* Called instead of instance_forget() if the namespace was deleted. */
 MUST_USE enum status instance_abandon(struct execution *execution, uint64_t namespace_id,
                                       struct slice name, uint32_t *budget);
 
-/* The instances of an agent that is gone; see noun.h. */
+/* Maintenance callback that removes the instances of a deleted agent; see noun.h. */
 MUST_USE enum status instance_purge_agent(struct execution *execution, const struct purge *purge,
                                           uint32_t *budget, bool *done);
 

@@ -54,8 +54,8 @@ enum status join_release_parts(struct execution *execution, struct slice id)
     return expiry_set_next(execution->txn, DUE_PARTS, execution->ns.id, id, execution->now_ms);
 }
 
-/* STATUS_END: no part is left to be removed. The parts of an earlier task with this id come first,
- * so if one part is needed, all later ones are. */
+/* Remove the oldest part kept for task @id, or return STATUS_END if none can be removed. Parts
+ * of an earlier task with this id sort first, so if one part is needed, all later ones are too. */
 static enum status remove_first(struct execution *execution, struct slice id)
 {
     struct key prefix = key_task_index_prefix(execution->ns.id, TASK_BY_KEEPER, id);
@@ -83,14 +83,14 @@ enum status join_expire_parts(struct execution *execution, uint64_t namespace_id
     enum status status = execution_enter_id(execution, namespace_id);
 
     if (status == STATUS_NOT_FOUND) {
-        return STATUS_OK; /* The namespace is deleted, and its tasks go with it. */
+        return STATUS_OK; /* The namespace was deleted; its purge removes the tasks. */
     }
     while (status == STATUS_OK && *budget > 0) {
         task_spend(budget);
         status = remove_first(execution, id);
     }
     if (status == STATUS_OK) {
-        return join_release_parts(execution, id); /* The next step continues. */
+        return join_release_parts(execution, id); /* Out of budget: continue in a later step. */
     }
     return status == STATUS_END ? STATUS_OK : status;
 }

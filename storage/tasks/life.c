@@ -9,8 +9,8 @@
 #include "storage/tasks/steps/children.h"
 #include "storage/tasks/steps/step.h"
 
-#define PRIORITY_MS         3600000ull /* A step of priority counts like an hour of waiting. */
-#define MAX_BACKOFF_MS      3600000ull /* Unless the task has its own, or a longer first one. */
+#define PRIORITY_MS         3600000ull /* Each priority level is worth an hour of waiting. */
+#define MAX_BACKOFF_MS      3600000ull /* Default cap; a larger backoff_ms raises it. */
 #define CANCEL_MS           30000u
 #define FAILED_RETENTION_MS (14ull * 24 * 3600 * 1000)
 
@@ -36,7 +36,7 @@ static void set_parent_ended(struct task_row *row, bool has_ended)
     row->error_message = slice_of_string(has_ended ? "its parent task has ended" : "");
 }
 
-/* --- Into the queue --- */
+/* --- Queueing --- */
 
 static void make_ready(struct execution *execution, struct task_row *row)
 {
@@ -62,9 +62,9 @@ void life_set_priority(struct task_row *row, uint64_t priority)
     row->priority = priority;
 }
 
-/* Below FEATURE_LEVEL_LANE_PLACES, a task that entered its lane twice took next_number without
- * raising it. That task may still have the number, or have started and moved first_number past it.
- */
+/* Below FEATURE_LEVEL_LANE_PLACES, a task that entered its lane twice used next_number without
+ * incrementing it. Skip that number if such a task still has it, or has started and moved
+ * first_number past it. */
 static enum status skip_used_number(struct execution *execution, const struct lane_row *lane,
                                     struct task_row *row)
 {
@@ -83,7 +83,8 @@ static enum status skip_used_number(struct execution *execution, const struct la
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-/* Its lane's place, or the end of the lane. */
+/* Make the task ready if its lane has a free slot and no waiting task; else append it to the
+ * lane. */
 static enum status enter_lane(struct execution *execution, struct task_row *row)
 {
     struct lane_row lane;
@@ -109,7 +110,7 @@ static enum status enter_lane(struct execution *execution, struct task_row *row)
                : STATUS_OK;
 }
 
-/* A task that already waits in its lane stays there, unless it now waits for something else. */
+/* A task that already waits in its lane keeps its position, unless it is now delayed or blocked. */
 static bool keeps_place(const struct execution *execution, const struct task_row *row)
 {
     return execution->feature_level >= FEATURE_LEVEL_LANE_PLACES && row->place == PLACE_LANE &&
@@ -160,7 +161,7 @@ enum status life_resume(struct execution *execution, struct task_row *row)
     return status;
 }
 
-/* Give the places of a lane that are free to those who have waited longest. */
+/* Give the lane's free slots to the tasks that have waited longest. */
 static enum status advance_lane(struct execution *execution, uint64_t agent, struct slice name)
 {
     struct key waiting = key_lane_task_prefix(agent, name, false);
@@ -198,7 +199,7 @@ static enum status advance_lane(struct execution *execution, uint64_t agent, str
     }
 }
 
-/* --- With a worker --- */
+/* --- Running --- */
 
 void life_end_epoch(const struct execution *execution, struct task_row *row)
 {
@@ -228,7 +229,9 @@ static void set_running(struct execution *execution, struct slice id, uint64_t e
     row->holder_epoch = epoch;
     row->due_ms = row->timeout_ms == 0 ? 0 : row->started_at_ms + row->timeout_ms;
     if (row->due_ms != 0 && row->due_ms <= execution->now_ms) {
-        row->due_ms = execution->now_ms + 1; /* At once; a time that has come is not told again. */
+        /* The timeout has already passed. Use the next millisecond, because maintenance handles
+         * each due time only once. */
+        row->due_ms = execution->now_ms + 1;
     }
 }
 
@@ -261,9 +264,9 @@ enum status life_hold(struct execution *execution, struct slice id, uint64_t epo
     return status == STATUS_OK ? task_save(execution, &was, row) : status;
 }
 
-/* --- The end --- */
+/* --- Finishing --- */
 
-/* The task that waits for @ended has one less to wait for. */
+/* Decrement blocked_by of the task that @ended blocks, and queue that task if it reaches 0. */
 static enum status unblock(struct execution *execution, const struct task_row *ended)
 {
     struct task_row was;
@@ -291,7 +294,8 @@ uint64_t life_retention_ms(const struct task_row *row)
                : row->retention_ms;
 }
 
-/* Streams read a task after its change, so it must still be there. */
+/* Minimum retention of a task with a session. Streams read a task after they see its change, so
+ * the finished task must still exist then. */
 #define FOLLOWED_MS 5000u
 
 static uint64_t kept_ms(const struct execution *execution, const struct task_row *row)
@@ -344,7 +348,7 @@ enum status life_end(struct execution *execution, enum task_status end, const st
     return status == STATUS_OK && row->children > 0 ? children_release(execution, row) : status;
 }
 
-/* --- Back into the queue --- */
+/* --- Requeueing, cancelling and retrying --- */
 
 static uint64_t longest_backoff(const struct execution *execution, const struct task_row *row)
 {
@@ -374,7 +378,7 @@ bool life_is_frozen(const struct execution *execution)
            execution->feature_level >= FEATURE_LEVEL_READ_ONLY_REPAIR;
 }
 
-/* An attempt that does not count is not kept, unless it ends because the task is cancelled. */
+/* Add the attempt to the history if it counts toward max_attempts or ends in a cancellation. */
 static enum status keep_attempt(struct execution *execution, const struct life_return *how,
                                 struct task_row *row)
 {
@@ -427,7 +431,7 @@ static enum status cancel(struct execution *execution, const struct task_row *wa
     }
     row->cancelled_at_ms = execution->now_ms;
     row->due_ms = execution->now_ms + CANCEL_MS;
-    /* Who waits with the worker looks for this. */
+    /* Notify watchers of the task, such as the waiting poll of its worker. */
     execution_note_change(execution, RESOURCE_TASK, CHANGE_TOUCH, row->id, row->agent_id,
                           row->user_id);
     return task_save(execution, was, row);
@@ -449,7 +453,7 @@ enum status life_cancel_child(struct execution *execution, struct task_row *row)
     return cancel(execution, &was, row);
 }
 
-/* An open poll of the worker is answered when something of its instance changes. */
+/* Record a change of the holder's instance, which makes its waiting poll return. */
 static void note_holder(struct execution *execution, const struct task_row *row)
 {
     struct buffer name = BUFFER_EMPTY;
@@ -477,14 +481,15 @@ enum status life_erase(struct execution *execution, struct task_row *row)
     return status == STATUS_OK ? task_save(execution, &was, NULL) : status;
 }
 
-/* A queued task leaves the queue, and gives up its place in its lane: its part may need that. */
+/* Take a queued task that is blocked again out of the ready queue, and free its lane slot,
+ * because the part that blocks it may need that slot. */
 static enum status hold_back(struct execution *execution, const struct task_row *was,
                              struct task_row *row)
 {
     enum status status;
 
     row->is_active = false;
-    if (row->holder.size > 0) { /* A lost worker must not continue it without that place. */
+    if (row->holder.size > 0) { /* A lost worker must not resume the task without a lane slot. */
         life_end_epoch(execution, row);
     }
     status = life_wait(execution, row);
@@ -551,7 +556,7 @@ enum status life_make_due(struct execution *execution, struct task_row *row)
     return status == STATUS_OK ? task_save(execution, &was, row) : status;
 }
 
-/* --- When its time has come --- */
+/* --- Timed transitions --- */
 
 static enum status on_due(struct execution *execution, struct task_row *row)
 {
@@ -592,7 +597,7 @@ enum status life_on_due(struct execution *execution, uint64_t namespace_id, stru
         return STATUS_OK;
     }
     if (status != STATUS_OK || row.due_ms == 0 || row.due_ms > execution->now_ms) {
-        return status; /* The entry has outlived its reason. */
+        return status; /* The read failed, or the entry in the due queue is stale. */
     }
     return on_due(execution, &row);
 }

@@ -9,7 +9,7 @@
 #include "storage/tasks/schedule.h"
 #include "storage/tasks/task.h"
 
-/* --- One --- */
+/* --- Single rows --- */
 
 enum status look_agent(struct view *view, uint64_t namespace_id, struct slice id,
                        struct agent_row *row, struct agent_counts *counts)
@@ -78,7 +78,7 @@ static enum status take_agent(void *data, struct slice key, struct slice payload
     struct agent_row row;
     enum status status = agent_row_decode(payload, &row);
 
-    (void)key; /* The row has it. */
+    (void)key; /* The row contains the id. */
     if (status == STATUS_OK) {
         status = agent_read_counts(walk->view->txn, row.object_id, &counts);
     }
@@ -113,7 +113,7 @@ static enum status take_instance(void *data, struct slice key, struct slice payl
     struct instance_row row;
     enum status status = instance_row_decode(payload, &row);
 
-    (void)key; /* The row has it. */
+    (void)key; /* The row contains the id. */
     if (status == STATUS_OK && row.forget_at_ms == 0) {
         *taken = walk->cb(walk->data, &row);
     }
@@ -163,14 +163,14 @@ static enum status take_task(void *data, struct slice key, struct slice id, bool
     struct task_row row;
     enum status status = task_read(walk->view->txn, walk->namespace_id, id, &row);
 
-    (void)key; /* The row has what is in it. */
+    (void)key; /* The index entry's value is the task id. */
     if (status == STATUS_OK && is_wanted(walk->filter, &row)) {
         *taken = walk->cb(walk->data, &row);
     }
     return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
 }
 
-/* The index that leads to the fewest tasks. */
+/* Choose the index that is likely to be the most selective for @filter. */
 static struct key choose_index(uint64_t namespace_id, const struct task_filter *filter)
 {
     unsigned attribute = TASK_BY_NONE;
@@ -215,8 +215,9 @@ enum status look_tasks(struct view *view, uint64_t namespace_id, const struct ta
 
 /* --- Polls --- */
 
-/* Does the instance hold just what it was given? A task that it was asked to end does not count: it
- * was told, and may have dropped it. */
+/* Check whether @poll reports exactly the tasks that are assigned to the instance. A task that
+ * is being cancelled must be absent: if the poll still reports it, the worker must be told to
+ * stop. */
 static enum status compare_held(struct view *view, uint64_t namespace_id,
                                 const struct poll_operation *poll, bool *is_same)
 {
@@ -444,7 +445,7 @@ static enum status take_schedule(void *data, struct slice key, struct slice payl
     struct schedule_row row;
     enum status status = schedule_row_decode(payload, &row);
 
-    (void)key; /* The row has it. */
+    (void)key; /* The row contains the id. */
     if (status == STATUS_OK) {
         *taken = walk->cb(walk->data, &row);
     }

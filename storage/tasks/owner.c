@@ -32,7 +32,7 @@ enum status owner_check(struct txn *txn, uint64_t namespace_id, struct session_r
     enum status status = origin_current_epoch(txn, &row->epoch);
 
     if (row->epoch == 0) {
-        owner_remove(row); /* Nobody holds what he held before a restore. */
+        owner_remove(row); /* A restore invalidates all earlier claims. */
     }
     if (status != STATUS_OK || row->owner.size == 0) {
         return status;

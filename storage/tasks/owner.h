@@ -1,5 +1,6 @@
-/* Who owns a session: an instance that claimed it, for as long as its lease lasts. Nothing is
- * written when the lease ends: whether the owner is alive is looked up. Any thread. */
+/* Session ownership. An instance that claims a session owns it while its lease lasts. Lease
+ * expiry does not update the session; readers check whether the owner is still alive. Any
+ * thread. */
 #ifndef HOLDFAST_STORAGE_TASKS_OWNER_H
 #define HOLDFAST_STORAGE_TASKS_OWNER_H
 
@@ -7,16 +8,16 @@
 #include "storage/schema/rows.h"
 #include "storage/schema/tasks/rows.h"
 
-#define OWNER_SEPARATOR '/' /* An owner is AGENT/INSTANCE; no id has this character. */
+#define OWNER_SEPARATOR '/' /* Owners are named AGENT/INSTANCE. Ids cannot contain '/'. */
 
-/* STATUS_NOT_FOUND: the instance is not registered, or its lease has ended. */
+/* Read a live instance. Returns STATUS_NOT_FOUND if it is not registered or its lease has ended. */
 MUST_USE enum status owner_find_alive(struct txn *txn, uint64_t namespace_id, struct slice agent_id,
                                       struct slice id, struct instance_row *row);
 
 void owner_remove(struct session_row *row);
 
-/* Take the owner out of @row if its lease has ended, or if it has another registration by now; and
- * the epoch too if it is from before a restore. */
+/* Clear the owner in @row if its lease has ended or the instance has registered again. If the
+ * session's epoch predates a restore, clear both the owner and the epoch. */
 MUST_USE enum status owner_check(struct txn *txn, uint64_t namespace_id, struct session_row *row);
 
 #endif

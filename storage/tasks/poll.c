@@ -1,12 +1,12 @@
-/* What an instance gets when it asks for work:
+/* Executes a worker's poll:
  *
- * 1. Its lease goes on, if it had ended and nobody took its name.
- * 2. The tasks that it has done are completed.
- * 3. Each task that it says to hold is its own, again if need be; or it is told to stop.
- * 4. Tasks that it was given and does not hold come again: the answer that brought them was lost.
- * 5. New tasks come from the agent's queue, as many as it can take.
+ * 1. If the instance's lease had ended and no other process took its name, revive the instance.
+ * 2. Complete the tasks that the poll reports as done.
+ * 3. Confirm or restore the instance's hold on each task that it reports, or tell it to stop.
+ * 4. Redeliver assigned tasks that the poll does not report, because that response was lost.
+ * 5. Assign new tasks from the agent's queue, as many as the instance can take.
  *
- * What it gets is a list (result.h). */
+ * The result is a list of struct polled (storage/schema/tasks/result.h). */
 #include "base/core/check.h"
 #include "storage/schema/tasks/result.h"
 #include "storage/tasks/agent.h"
@@ -15,9 +15,9 @@
 #include "storage/tasks/life.h"
 #include "storage/tasks/operations.h"
 
-/* From this feature level on, LIMIT_POLL_BYTES also holds for the tasks that come again. */
+/* From this feature level on, LIMIT_POLL_BYTES also applies to redelivered tasks. */
 #define LIMITED_REPEAT_LEVEL 3
-/* From this one on, LIMIT_HELD_TASKS also holds for the tasks that an instance adopts. */
+/* From this feature level on, LIMIT_HELD_TASKS also applies to tasks that an instance regains. */
 #define LIMITED_ADOPTION_LEVEL 3
 
 struct poll {
@@ -26,14 +26,14 @@ struct poll {
     struct agent_row agent;
     struct instance_row instance;
     struct buffer *list; /* The result: execution->row. */
-    uint32_t n_tasks;    /* In it, to be done. */
-    size_t bytes;        /* Of their payloads. */
-    bool is_full;        /* Tasks that have to come again are left for the next poll. */
+    uint32_t n_tasks;    /* Number of POLLED_TASK entries in @list. */
+    size_t bytes;        /* Total size of their payloads and progress. */
+    bool is_full;        /* The size limit left some redeliveries for the next poll. */
 };
 
-/* --- The answer --- */
+/* --- Building the result --- */
 
-/* The first task always fits. */
+/* True if the task fits within LIMIT_POLL_BYTES. The first task always fits. */
 static bool fits(const struct poll *poll, const struct task_row *row)
 {
     return poll->n_tasks == 0 ||
@@ -57,7 +57,7 @@ static enum status add_task(struct poll *poll, const struct task_row *row)
     return status;
 }
 
-/* --- What it has done --- */
+/* --- Completed tasks --- */
 
 static enum status complete_one(struct poll *poll, const struct task_operation *done)
 {
@@ -76,9 +76,10 @@ static enum status complete_one(struct poll *poll, const struct task_operation *
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-/* --- What it holds --- */
+/* --- Held tasks --- */
 
-/* May the instance hold @row? It may already run tasks that it has left out of this poll. */
+/* Check whether the instance can hold @row within LIMIT_HELD_TASKS. This counts the stored list,
+ * because the instance may have been assigned tasks that this poll omits. */
 static enum status may_hold(const struct poll *poll, const struct task_row *row, bool *may)
 {
     struct held_tasks held;
@@ -128,7 +129,7 @@ static enum status keep_one(struct poll *poll, const struct held_task *held)
     return life_hold(execution, poll->instance.id, poll->instance.epoch, &row);
 }
 
-/* Deliver the tasks again that the registration has, but that the poll does not name. */
+/* Redeliver the tasks that are assigned to the instance, but missing from the poll. */
 static enum status give_again(struct poll *poll)
 {
     struct txn *txn = poll->execution->txn;
@@ -155,9 +156,9 @@ static enum status give_again(struct poll *poll)
     return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
 }
 
-/* --- New ones --- */
+/* --- New tasks --- */
 
-/* How many it may still get; what it holds and what comes again count. */
+/* Compute how many new tasks the instance may get. Held and redelivered tasks reduce the room. */
 static enum status find_room(const struct poll *poll, uint64_t *room)
 {
     const struct poll_operation *given = poll->given;
@@ -218,7 +219,8 @@ static enum status take(struct poll *poll)
 
 /* --- The operation --- */
 
-/* False: it is not registered, or somebody else has its name, as @result says. */
+/* Read the polling instance. Returns false on an error in *@status, or with a rejection in
+ * @result if the instance is not registered or another process has registered under its name. */
 static bool find_instance(struct poll *poll, struct operation_result *result, enum status *status)
 {
     struct execution *execution = poll->execution;
@@ -251,7 +253,7 @@ static enum status run(struct poll *poll)
     if (poll->instance.forget_at_ms != 0) {
         status = instance_revive(poll->execution, poll->agent.object_id, &poll->instance);
     }
-    buffer_clear(poll->list); /* Reviving has left its row there. */
+    buffer_clear(poll->list); /* instance_revive() leaves its encoded row in this buffer. */
     for (uint32_t i = 0; i < poll->given->n_done && status == STATUS_OK; i++) {
         status = complete_one(poll, &poll->given->done[i]);
     }
@@ -260,7 +262,8 @@ static enum status run(struct poll *poll)
             status = keep_one(poll, &poll->given->held[i]);
         }
     }
-    /* A poll that completes tasks is not refused for the quota, so it must not bring payloads. */
+    /* A poll that completes tasks is exempt from the quota on stored responses. So if that quota
+     * is exhausted, the poll must not return payloads. */
     if (status != STATUS_OK || poll->execution->has_no_room_for_answer) {
         return status;
     }

@@ -52,7 +52,7 @@ static enum status move_due(struct execution *execution, const struct schedule_r
     return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
 }
 
-/* What clients are told that a schedule takes. */
+/* The size of a schedule, as counted toward the namespace's bytes. */
 static uint64_t bytes_of(const struct schedule_row *row)
 {
     return row->id.size + row->task.size;
@@ -76,10 +76,10 @@ static enum status save(struct execution *execution, const struct schedule_row *
                : status;
 }
 
-/* --- The operations of clients --- */
+/* --- Client operations --- */
 
-/* False: nothing is to be done, as *@status or @result says. One that is missing and need not be
- * there has the revision 0. */
+/* Read the schedule and check the preconditions. Returns false if the caller must stop, with an
+ * error in *@status or a rejection in @result. Unless @is_needed, a missing one has revision 0. */
 static bool find_for(struct execution *execution, const struct operation *operation, bool is_needed,
                      struct schedule_row *row, struct operation_result *result, enum status *status)
 {
@@ -104,7 +104,7 @@ static bool has_same_timing(const struct schedule_row *a, const struct schedule_
            a->is_paused == b->is_paused;
 }
 
-/* What was given, over what is in @row. */
+/* Apply the fields set in @given to @row, and save the schedule. */
 static enum status save_given(struct execution *execution, const struct schedule_operation *given,
                               const struct schedule_row *was, struct schedule_row *row,
                               struct operation_result *result)
@@ -219,7 +219,7 @@ enum status schedule_add_parked(struct execution *execution, struct schedule_row
     return save(execution, NULL, row, CHANGE_PUT);
 }
 
-/* Clients see no difference, so it is no change. */
+/* Clients cannot see is_parked, so this records no change and keeps the revision. */
 static enum status unpark(struct execution *execution, const struct schedule_row *was)
 {
     struct key key = key_schedule(execution->ns.id, was->id);
@@ -244,7 +244,7 @@ enum status schedule_unpark(struct execution *execution, uint64_t namespace_id, 
     enum status status = execution_enter_id(execution, namespace_id);
 
     if (status == STATUS_NOT_FOUND) {
-        return STATUS_OK; /* The namespace is deleted, and its schedules go with it. */
+        return STATUS_OK; /* The namespace was deleted; its purge removes the schedules. */
     }
     while (status == STATUS_OK) {
         struct schedule_row row;
@@ -258,7 +258,8 @@ enum status schedule_unpark(struct execution *execution, uint64_t namespace_id, 
             break;
         }
         if (*budget == 0) {
-            /* Not now: maintenance deletes the entry that it is working on. */
+            /* Continue at now_ms + 1: maintenance deletes the current entry, which may be at
+             * now_ms. */
             return expiry_set(execution->txn, DUE_PARKED, namespace_id, row.id, 0,
                               execution->now_ms + 1);
         }
@@ -271,9 +272,10 @@ enum status schedule_unpark(struct execution *execution, uint64_t namespace_id, 
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* --- Its time has come --- */
+/* --- Running due schedules --- */
 
-/* ID@2026-01-31T09:00:00Z, by which the same time gives one task, however often it is proposed. */
+/* Create the task for the run at @run_ms. Its id has the form ID@2026-01-31T09:00:00Z, so a run
+ * that is proposed repeatedly still creates only one task. */
 static enum status create_task(struct execution *execution, const struct schedule_row *row,
                                uint64_t run_ms)
 {
@@ -294,11 +296,12 @@ static enum status create_task(struct execution *execution, const struct schedul
     return status;
 }
 
-/* From this feature level on, a first time counts only for the version that it was computed for. */
+/* From this feature level on, a first run time is ignored if the schedule changed after the
+ * leader computed it. */
 #define CURRENT_PLAN_LEVEL 4
 
-/* Each change of the timing sets next_at_ms to 0, so that alone does not reveal a second change.
- * @seen has the revision at which the leader read the schedules. */
+/* True if the schedule changed after the leader read it, at the revision in @seen. Comparing
+ * next_at_ms cannot detect a second change of the timing, because each change resets it to 0. */
 static bool is_outdated(const struct execution *execution, const struct schedule_row *row,
                         const struct condition *seen)
 {
@@ -321,7 +324,7 @@ static enum status run(struct execution *execution, const struct schedule_run *r
     }
     if (!is_among_due(&was) || was.next_at_ms != run->was_ms ||
         is_outdated(execution, &was, seen)) {
-        return STATUS_OK; /* It was changed since, or this is done already. */
+        return STATUS_OK; /* The schedule has changed since, or this run was already executed. */
     }
     row = was;
     row.next_at_ms = run->next_ms;

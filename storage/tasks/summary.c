@@ -20,9 +20,9 @@ struct maker {
     struct agent_counts counts;
     enum namespace_mode mode;
     uint64_t now_ms;
-    unsigned n_read;        /* By the present walk. */
-    bool is_cut;            /* It has met one task too many. */
-    struct buffer failures; /* Of struct failure. */
+    unsigned n_read;        /* Number of tasks read by the current walk. */
+    bool is_cut;            /* The current walk has exceeded SUMMARY_TASKS. */
+    struct buffer failures; /* Array of struct failure. */
 };
 
 static bool admit(struct maker *maker)
@@ -84,7 +84,7 @@ static bool add_failed(void *data, const struct task_row *task)
     return true;
 }
 
-/* By type, and the newest first. */
+/* Sort by error type, and within a type newest first. */
 static int compare_failures(const void *left, const void *right)
 {
     const struct failure *a = left;
@@ -94,7 +94,7 @@ static int compare_failures(const void *left, const void *right)
     return order != 0 ? order : (a->revision < b->revision) - (a->revision > b->revision);
 }
 
-/* The group of the first of @n sorted failures. */
+/* Summarize the leading failures that share one error type, out of @n sorted @failures. */
 static struct failure_group make_group(const struct failure *failures, size_t n, uint64_t now_ms)
 {
     struct failure_group group = {.type = failures->type,

@@ -1,39 +1,39 @@
-/* What holds an agent up: its queued tasks by their reason for waiting, and its failed tasks by the
- * type of their error. Any thread; slices borrow from the view. */
+/* An agent's summary: its queued tasks grouped by why they wait, and its failed tasks grouped by
+ * error type. Any thread; slices borrow from the view. */
 #ifndef HOLDFAST_STORAGE_TASKS_SUMMARY_H
 #define HOLDFAST_STORAGE_TASKS_SUMMARY_H
 
 #include "storage/tasks/waiting.h"
 
-#define SUMMARY_TASKS   10000u /* Of each status: the oldest queued, and the newest failed. */
+#define SUMMARY_TASKS   10000u /* Read this many of the oldest queued and newest failed tasks. */
 #define SUMMARY_TYPES   100u
 #define SUMMARY_MINUTES 20u
 
 struct waiting_group {
     uint64_t count;
-    uint64_t until_ms; /* The earliest of its tasks; 0: unknown. */
+    uint64_t until_ms; /* The earliest until_ms of the group's tasks; 0 if unknown. */
     struct slice oldest_id;
     uint64_t oldest_since_ms;
 };
 
 struct failure_group {
-    struct slice type; /* Empty: null. */
+    struct slice type; /* Empty means null. */
     uint64_t count;
     struct slice newest_id;
     struct slice newest_message;
     uint64_t newest_ended_at_ms;
-    uint32_t per_minute[SUMMARY_MINUTES]; /* The last one ends now. */
+    uint32_t per_minute[SUMMARY_MINUTES]; /* Failures per minute; the last element is the newest. */
 };
 
 struct summary {
     struct waiting_group waiting[WAIT_REASONS];
     bool has_all_waiting;
-    struct failure_group failures[SUMMARY_TYPES]; /* The largest first. */
+    struct failure_group failures[SUMMARY_TYPES]; /* Sorted by count, largest first. */
     unsigned n_failures;
     bool has_all_failures;
 };
 
-/* STATUS_NOT_FOUND: there is no such agent. */
+/* Returns STATUS_NOT_FOUND if the agent does not exist. */
 MUST_USE enum status summary_make(struct view *view, uint64_t namespace_id, struct slice agent_id,
                                   uint64_t now_ms, struct summary *summary);
 

@@ -57,18 +57,18 @@ enum status lane_read(struct txn *txn, uint64_t agent, struct slice lane, struct
     return status == STATUS_OK ? lane_row_decode(payload, row) : status;
 }
 
-/* --- The records that lead to a task --- */
+/* --- Index entries --- */
 
 enum entry {
-    /* These stay as long as the task does. */
+    /* These entries never change while the task exists. */
     ENTRY_ALL,
     ENTRY_AGENT,
     ENTRY_BLOCKED,
     ENTRY_PARENT,
-    /* These change when it is replaced. */
+    /* These entries can change when when_busy "replace" gives the task new contents. */
     ENTRY_SESSION,
     ENTRY_USER,
-    /* These come and go. */
+    /* These entries depend on the task's status and queue position. */
     ENTRY_STATUS,
     ENTRY_READY,
     ENTRY_WAITING,
@@ -84,7 +84,7 @@ static struct key index_key(uint64_t namespace_id, const struct task_row *row, u
     return key_task_index(namespace_id, attribute, value, row->object_id);
 }
 
-/* False: the task has no such entry. */
+/* Build the key of index entry @entry for @row. Returns false if the task has no such entry. */
 static bool find_entry(uint64_t namespace_id, const struct task_row *row, enum entry entry,
                        struct key *key)
 {
@@ -179,7 +179,7 @@ static enum status move_entry(struct txn *txn, uint64_t namespace_id, enum entry
     return status;
 }
 
-/* Move the task to the list of the registration that runs it. */
+/* Update the instances' lists of held tasks if the task starts, stops or changes its holder. */
 static enum status move_held(struct execution *execution, uint64_t namespace_id,
                              const struct task_row *was, const struct task_row *now)
 {
@@ -196,7 +196,7 @@ static enum status move_held(struct execution *execution, uint64_t namespace_id,
     return status;
 }
 
-/* The entries before this one are the same for both. */
+/* The first index entry that may differ between @was and @now; earlier ones are unchanged. */
 static enum entry first_to_move(const struct task_row *was, const struct task_row *now)
 {
     if (was == NULL || now == NULL) {
@@ -273,11 +273,11 @@ static enum status count_in_lane(struct txn *txn, const struct task_row *was,
     } else if (status != STATUS_OK) {
         return status;
     }
-    lane.unfinished += new_part.unfinished - old_part.unfinished; /* Sums wrap around. */
+    lane.unfinished += new_part.unfinished - old_part.unfinished; /* Wraps around to subtract. */
     lane.active += new_part.active - old_part.active;
     lane.waiting += new_part.waiting - old_part.waiting;
     if (old_part.waiting > new_part.waiting && new_part.active > 0) {
-        lane.first_number = was->place_number + 1; /* It was the first. */
+        lane.first_number = was->place_number + 1; /* Tasks are activated from the front. */
     }
     if (now != NULL && new_part.waiting > old_part.waiting) {
         lane.next_number = now->place_number + 1;
@@ -309,17 +309,17 @@ enum status task_write_text(struct txn *txn, struct task_row *row, enum task_tex
     return status;
 }
 
-/* As clients count them. */
+/* The size of a task, as counted toward the namespace's bytes. */
 static uint64_t bytes_of(const struct task_row *row)
 {
     return row->id.size + row->payload_bytes + row->progress_bytes + row->result_bytes +
            row->attempts_bytes + row->step_bytes;
 }
 
-/* Count @row in or out of the namespace. */
+/* Add @row to the namespace's counters if @in is true; otherwise subtract it. */
 static void count(struct namespace_counters *counters, const struct task_row *row, bool in)
 {
-    uint64_t sign = in ? 1 : UINT64_MAX; /* Sums wrap around: adding the largest subtracts 1. */
+    uint64_t sign = in ? 1 : UINT64_MAX; /* Unsigned wraparound: adding UINT64_MAX subtracts 1. */
 
     counters->tasks_by_status[row->status] += sign;
     counters->bytes += sign * bytes_of(row);
@@ -339,7 +339,7 @@ static enum status write_row(struct execution *execution, bool is_new, const str
     return txn_put(execution->txn, key_slice(&key), buffer_slice(payload));
 }
 
-/* Remove all records of the task. The counters stay as they are. */
+/* Remove all records of the task. Does not update the namespace's or the agent's counters. */
 static enum status remove_records(struct execution *execution, uint64_t namespace_id,
                                   const struct task_row *row)
 {

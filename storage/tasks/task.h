@@ -1,21 +1,20 @@
-/* Tasks in the state: the row says where a task stands, and every other record that leads to it
- * follows from the row.
+/* Storage of tasks. The row holds a task's state, and all index entries are derived from the row.
  *
- *   task row                   by namespace and id
- *   payload, progress, result  by object id, each if it is not null
- *   earlier attempts           likewise, if one did not succeed (attempts.h)
- *   steps and waits            likewise (steps/step.h)
- *   index entries              in the order of creation: of all, by agent, session, user, the task
- *                              that waits for it, its parent, and by agent and status (but for
- *                              "succeeded")
- *   kept                       by the task that it is kept for, after its retention
- *   active child               by its parent, until it ends or is being cancelled
- *   ready                      the agent's queue
- *   lane entries               behind others, or active
- *   held                       by the registration that runs it
- *   due                        the next time at which something happens to it
+ *   task row                   keyed by namespace and id
+ *   payload, progress, result  keyed by object id; each is stored only if it is not null
+ *   attempt history            keyed by object id; only if an attempt was unsuccessful (attempts.h)
+ *   steps and waits            keyed by object id (steps/step.h)
+ *   list indexes               in creation order: all tasks, and by agent, session, user, blocked
+ *                              task, parent, and agent plus status (except "succeeded")
+ *   kept index                 after the task's retention, by the task that still needs it
+ *   active child index         by parent, until the child ends or is being cancelled
+ *   ready queue                by agent
+ *   lane entries               for tasks that are waiting or active in a lane
+ *   held list                  by the epoch of the instance that runs the task
+ *   due queue                  by the time of the task's next timed transition
  *
- * Slices of a row that was read borrow until the end of the transaction. Only the apply thread. */
+ * The slices of a row are valid until the transaction ends. Only the apply thread writes.
+ */
 #ifndef HOLDFAST_STORAGE_TASKS_TASK_H
 #define HOLDFAST_STORAGE_TASKS_TASK_H
 
@@ -23,63 +22,66 @@
 #include "storage/schema/tasks/rows.h"
 #include "storage/state/execution.h"
 
-/* The types of the errors that the cluster gives a task. */
+/* Error types that have a special meaning to the cluster. */
 #define TASK_ERROR_TIMEOUT      "timeout"
 #define TASK_ERROR_WORKER_LOST  "worker-lost"
-#define TASK_ERROR_CANCELLED    "cancelled" /* Only of an attempt. */
+#define TASK_ERROR_CANCELLED    "cancelled" /* Appears only in the attempt history. */
 #define TASK_ERROR_PARENT_ENDED "parent-ended"
-#define TASK_ERROR_OUTAGE       "outage" /* Workers report it. It affects only a metric. */
+#define TASK_ERROR_OUTAGE       "outage" /* Reported by workers; only affects a metric. */
 
 static inline bool task_is_unfinished(const struct task_row *row)
 {
     return row->status == TASK_QUEUED || row->status == TASK_RUNNING;
 }
 
-/* A release or a retry lowers "attempt" to 0. An imported task may lack the time. */
+/* True if a worker has ever received the task. No single field suffices: a release or a retry
+ * can reset attempt to 0, and an imported task may lack started_at_ms. */
 static inline bool task_has_started(const struct task_row *row)
 {
     return row->attempt > 0 || row->started_at_ms != 0 || row->suspended_on.size > 0;
 }
 
-/* Its retention is over, but its parent or the task that it blocks needs it (join.h). */
+/* True if the task is past its retention, but kept for its parent or the task it blocks
+ * (join.h). */
 static inline bool task_is_kept(const struct task_row *row)
 {
     return !task_is_unfinished(row) && row->due_ms == 0 && row->blocks.size + row->parent.size > 0;
 }
 
-/* Must the end of its parent cancel it? */
+/* True if the task is a child that must be cancelled when its parent ends. */
 static inline bool task_is_active_child(const struct task_row *row)
 {
     return row->parent.size > 0 && task_is_unfinished(row) && row->cancelled_at_ms == 0;
 }
 
-/* Its revision, without the side effects of actions on many tasks. */
+/* The task's revision, ignoring changes that were only side effects of bulk actions. */
 static inline uint64_t task_own_revision(const struct task_row *row)
 {
     return row->revision_before_bulk != 0 ? row->revision_before_bulk : row->revision;
 }
 
-/* STATUS_NOT_FOUND. */
+/* Returns STATUS_NOT_FOUND if the task does not exist. */
 MUST_USE enum status task_read(struct txn *txn, uint64_t namespace_id, struct slice id,
                                struct task_row *row);
 
-/* Write the row, and all that follows from it. @was: as it is stored; NULL: the task is new.
- * @now: NULL: it goes. Notes the change. */
+/* Write the row @now, update the indexes and counters, and record the change. @was is the stored
+ * row, or NULL for a new task. If @now is NULL, the task is deleted. */
 MUST_USE enum status task_save(struct execution *execution, const struct task_row *was,
                                struct task_row *now);
 
-/* One of its documents; empty: null. task_save() has to follow, as the row knows the size. */
+/* Store a task's payload, progress, result or attempts; an empty @text deletes the record. The
+ * caller must then call task_save(), because the size is stored in @row. */
 MUST_USE enum status task_write_text(struct txn *txn, struct task_row *row, enum task_text which,
                                      struct slice text);
-/* Empty: null. */
+/* Read what task_write_text() stored. @text is empty if there is no such record. */
 MUST_USE enum status task_read_text(struct txn *txn, const struct task_row *row,
                                     enum task_text which, struct slice *text);
 
-/* Those of one lane; STATUS_NOT_FOUND: it has no unfinished task. */
+/* Read a lane's row. Returns STATUS_NOT_FOUND if the lane has no unfinished task. */
 MUST_USE enum status lane_read(struct txn *txn, uint64_t agent, struct slice lane,
                                struct lane_row *row);
 
-/* A step of maintenance counts a task as several records. */
+/* Charge one task, which counts as several records, to the @budget of a maintenance step. */
 static inline void task_spend(uint32_t *budget)
 {
     const uint32_t records = 4;
@@ -87,7 +89,7 @@ static inline void task_spend(uint32_t *budget)
     *budget -= records < *budget ? records : *budget;
 }
 
-/* The namespace is deleted, and its task with it; see noun.h. */
+/* Remove a task of a deleted namespace; see noun.h. */
 MUST_USE enum status task_abandon(struct execution *execution, uint64_t namespace_id,
                                   struct slice id, uint32_t *budget);
 

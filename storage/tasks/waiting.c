@@ -65,7 +65,7 @@ struct waiting waiting_judge(const struct task_row *task, const struct agent_row
     return waiting;
 }
 
-/* --- The task that it waits for --- */
+/* --- Finding the task that is waited for --- */
 
 struct search {
     struct view *view;
@@ -80,7 +80,7 @@ static enum status take_unfinished(void *data, struct slice key, struct slice id
     struct task_row row;
     enum status status = task_read(search->view->txn, search->namespace_id, id, &row);
 
-    (void)key; /* The entry holds the id. */
+    (void)key; /* The index entry's value is the task id. */
     if (status != STATUS_OK) {
         return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
     }
@@ -138,8 +138,9 @@ enum status waiting_explain(struct view *view, uint64_t namespace_id, const stru
 
 /* --- The longest wait --- */
 
-/* The queue is ordered by the time since which a task is ready, less a bonus for its priority. So
- * no task has waited longer than *@since_ms if its place is at or after that time. */
+/* Lower *@since_ms to the earliest time at which one of the first ready tasks became ready. The
+ * queue is sorted by that time minus a priority bonus, so the scan can stop at the first task whose
+ * sort key is at least *@since_ms. */
 static enum status find_oldest(struct view *view, uint64_t namespace_id, struct cursor *cursor,
                                struct key first, uint64_t *since_ms)
 {

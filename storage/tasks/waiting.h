@@ -1,12 +1,12 @@
-/* Why a queued task is not running. Nothing of this is stored: it follows from the rows of the task
- * and its agent when they are read. Any thread; see storage/state/view.h. */
+/* Explains why a queued task is not running. The reason is not stored, but computed on each read
+ * from the rows of the task and its agent. Any thread; see storage/state/view.h. */
 #ifndef HOLDFAST_STORAGE_TASKS_WAITING_H
 #define HOLDFAST_STORAGE_TASKS_WAITING_H
 
 #include "storage/schema/tasks/rows.h"
 #include "storage/state/view.h"
 
-/* A task has the first of these that holds. */
+/* Why a task waits. If several reasons apply, the first in this list is reported. */
 enum wait_reason {
     WAIT_BLOCKED,
     WAIT_LANE,
@@ -25,32 +25,32 @@ enum wait_reason {
 struct waiting {
     enum wait_reason reason;
     uint64_t since_ms;
-    uint64_t until_ms;    /* When the reason ends; 0: unknown. */
-    struct slice task_id; /* A task that it waits for; empty: none is known. */
+    uint64_t until_ms;    /* When the reason ends; 0 if unknown. */
+    struct slice task_id; /* A task that this one waits for; empty if none is known. */
 };
 
-/* The newest so many parts of a blocked task are searched for one that is unfinished. */
+/* How many of a blocked task's newest parts are searched for an unfinished one. */
 #define WAITING_PARTS 64u
-/* So many of an agent's ready tasks are searched for the oldest. One that waits behind more tasks
- * of a higher priority is not found. */
+/* How many of an agent's ready tasks are searched for the oldest. The search misses a task that
+ * is queued behind this many tasks of higher priority. */
 #define WAITING_READY_TASKS 64u
 
-/* The @mode for waiting_judge(). */
+/* Read the namespace's mode, which waiting_judge() needs. */
 MUST_USE enum status waiting_read_mode(struct view *view, uint64_t namespace_id,
                                        enum namespace_mode *mode);
 
-/* For a queued @task at the cluster's time @now_ms, without task_id. Pure. */
+/* Determine why the queued @task waits at cluster time @now_ms. Leaves task_id empty. Pure. */
 struct waiting waiting_judge(const struct task_row *task, const struct agent_row *agent,
                              const struct agent_counts *counts, enum namespace_mode mode,
                              uint64_t now_ms);
 
-/* The same with task_id. */
+/* Like waiting_judge(), but reads the agent from @view and also fills in task_id. */
 MUST_USE enum status waiting_explain(struct view *view, uint64_t namespace_id,
                                      const struct task_row *task, uint64_t now_ms,
                                      struct waiting *waiting);
 
-/* For how long the oldest ready task of @agent has waited for a worker. STATUS_NOT_FOUND: no task
- * is ready. */
+/* Get how long the oldest ready task of @agent has waited for a worker. Returns STATUS_NOT_FOUND
+ * if no task is ready. */
 MUST_USE enum status waiting_longest(struct view *view, uint64_t namespace_id,
                                      const struct agent_row *agent,
                                      const struct agent_counts *counts, uint64_t now_ms,
