@@ -16,7 +16,7 @@ enum status children_read_parent(struct execution *execution, const struct task_
     return status == STATUS_OK && join_is_id_reused(child, parent) ? STATUS_NOT_FOUND : status;
 }
 
-/* --- The count --- */
+/* --- Counting children --- */
 
 void children_count(struct task_row *parent, bool is_unfinished)
 {
@@ -59,7 +59,7 @@ enum status children_note_end(struct execution *execution, const struct task_row
     return status == STATUS_OK ? task_save(execution, &was, &parent) : status;
 }
 
-/* --- After the parent's end --- */
+/* --- Cleanup after the parent ends --- */
 
 static enum status schedule(struct execution *execution, struct slice id)
 {
@@ -71,7 +71,7 @@ enum status children_release(struct execution *execution, const struct task_row 
     return parent->is_parent ? schedule(execution, parent->id) : STATUS_OK;
 }
 
-/* The oldest child of the task @id in @index. STATUS_END: there is none. */
+/* Read the oldest child of task @id in @index. Returns STATUS_END if there is none. */
 static enum status read_first(struct execution *execution, enum task_attribute index,
                               struct slice id, struct task_row *child)
 {
@@ -86,8 +86,8 @@ static enum status read_first(struct execution *execution, enum task_attribute i
     return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
 }
 
-/* In this function and the next, STATUS_END means that nothing is left to do. The children of an
- * earlier task with this id come first, so if one child stays, all later ones do. */
+/* This function and the next return STATUS_END when nothing is left to do. Children of an
+ * earlier task with this id sort first, so if one child must stay, all later ones must too. */
 static enum status cancel_first(struct execution *execution, struct slice id)
 {
     struct task_row parent;
@@ -125,7 +125,7 @@ enum status children_maintain(struct execution *execution, uint64_t namespace_id
     enum status status = execution_enter_id(execution, namespace_id);
 
     if (status == STATUS_NOT_FOUND) {
-        return STATUS_OK; /* The namespace is deleted, and its tasks go with it. */
+        return STATUS_OK; /* The namespace was deleted; its purge removes the tasks. */
     }
     while (status == STATUS_OK && *budget > 0) {
         task_spend(budget);
@@ -135,7 +135,7 @@ enum status children_maintain(struct execution *execution, uint64_t namespace_id
         }
     }
     if (status == STATUS_OK) {
-        return schedule(execution, id); /* The next step continues. */
+        return schedule(execution, id); /* Out of budget: continue in a later step. */
     }
     return status == STATUS_END ? STATUS_OK : status;
 }

@@ -1,8 +1,9 @@
 /* Child tasks: a parent counts its unfinished children, and reads their rows when it wakes.
  *
- * The count never blocks the parent. A child is kept as long as its parent exists. When a parent
- * ends or is removed, one entry in the queue of what is due lets maintenance cancel its unfinished
- * children, and remove those that were kept for a removed parent, in bounded steps.
+ * Unlike blocked_by, this count never keeps the parent from running. A child is kept as long as
+ * its parent exists. When a parent ends or is removed, one entry in the due queue makes
+ * maintenance cancel its unfinished children in bounded steps. If the parent was removed,
+ * maintenance also removes the children that were kept only for it.
  *
  * Only the apply thread. */
 #ifndef HOLDFAST_STORAGE_TASKS_STEPS_CHILDREN_H
@@ -10,23 +11,24 @@
 
 #include "storage/tasks/task.h"
 
-/* STATUS_NOT_FOUND: @child has no parent, or the parent was removed. */
+/* Read the parent of @child. Returns STATUS_NOT_FOUND if there is none or it was removed. */
 MUST_USE enum status children_read_parent(struct execution *execution, const struct task_row *child,
                                           struct task_row *parent);
 
-/* @parent has one more child, which is unfinished if @is_unfinished. Saves nothing. */
+/* Mark @parent as having children, and count the new child if @is_unfinished. Does not save it. */
 void children_count(struct task_row *parent, bool is_unfinished);
 
-/* The finished task @child is queued again, so its parent counts it. */
+/* Count the retried @child as unfinished again in its parent's row. */
 MUST_USE enum status children_note_retry(struct execution *execution, const struct task_row *child);
 
-/* @child has ended. If it was the last one, a parent that waits for its children becomes due. */
+/* Remove the ended @child from its parent's count. At 0, wake a parent that waits for its
+ * children. */
 MUST_USE enum status children_note_end(struct execution *execution, const struct task_row *child);
 
-/* @parent has ended or is removed: let maintenance look at its children. */
+/* Schedule children_maintain() for @parent, which has ended or is being removed. */
 MUST_USE enum status children_release(struct execution *execution, const struct task_row *parent);
 
-/* Cancel or remove those children; see noun.h. */
+/* Maintenance callback that cancels or removes the children of task @id; see noun.h. */
 MUST_USE enum status children_maintain(struct execution *execution, uint64_t namespace_id,
                                        struct slice id, uint32_t *budget);
 

@@ -3,7 +3,7 @@
 #include "storage/schema/feature.h"
 #include "storage/state/view_walk.h"
 
-#define PURGE_UNIT_BYTES 8192U /* So many bytes count as one more record of a purge. */
+#define PURGE_UNIT_BYTES 8192U /* A purge is charged one extra record per this many bytes. */
 
 enum status step_read(struct txn *txn, const struct task_row *task, enum step_kind kind,
                       struct slice name, struct step_row *step)
@@ -112,7 +112,7 @@ enum status step_purge(struct execution *execution, const struct purge *purge, u
     return *done ? STATUS_OK : status;
 }
 
-/* --- The list --- */
+/* --- Listing --- */
 
 struct listing {
     struct slice name;
@@ -126,7 +126,7 @@ static enum status take_listed(void *data, struct slice key, struct slice payloa
     struct step_row step;
     enum status status = step_row_decode(payload, &step);
 
-    (void)key; /* The row has it. */
+    (void)key; /* The row contains the kind and the name. */
     *taken = status == STATUS_OK &&
              ((listing->name.size > 0 && !slice_equals(listing->name, step.name)) ||
               listing->cb(listing->data, &step));

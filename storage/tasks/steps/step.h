@@ -1,7 +1,8 @@
 /* The records of a task's steps and waits.
  *
- * They are keyed by the task's object id, so they become unreadable with the task, and maintenance
- * removes them later. The task's row counts them. Only the apply thread, except for step_list(). */
+ * Records are keyed by the task's object id, so removing the task makes them unreachable, and
+ * maintenance deletes them later. The task's row holds their count. Only the apply thread, except
+ * for step_list(). */
 #ifndef HOLDFAST_STORAGE_TASKS_STEPS_STEP_H
 #define HOLDFAST_STORAGE_TASKS_STEPS_STEP_H
 
@@ -9,43 +10,44 @@
 #include "storage/state/view.h"
 #include "storage/tasks/task.h"
 
-/* STATUS_NOT_FOUND leaves @step unchanged. */
+/* Returns STATUS_NOT_FOUND, and leaves @step unchanged, if there is no such record. */
 MUST_USE enum status step_read(struct txn *txn, const struct task_row *task, enum step_kind kind,
                                struct slice name, struct step_row *step);
 
-/* How many records a task can have. */
+/* The maximum number of step and wait records per task, at the current feature level. */
 uint64_t step_limit(const struct execution *execution);
 
-/* Is @task within its limits with the new record @step? */
+/* True if adding @step keeps @task within its limits on the number and size of records. */
 bool step_fits(const struct execution *execution, const struct task_row *task,
                const struct step_row *step);
 
-/* Store a new record. A seq of 0 becomes the next one. task_save() has to follow. */
+/* Store a new record. If step->seq is 0, assign the next number. The caller must call
+ * task_save(). */
 MUST_USE enum status step_add(struct execution *execution, struct task_row *task,
                               struct step_row *step);
 
-/* End the waiting record @wait with a signal's @value. task_save() has to follow. */
+/* End the pending @wait with a signal's @value. The caller must call task_save(). */
 MUST_USE enum status step_signal(struct execution *execution, struct task_row *task,
                                  struct step_row *wait, struct slice value);
 
-/* Does @wait still wait although its deadline has come? */
+/* True if @wait is still pending although its deadline has been reached. */
 bool step_is_overdue(const struct step_row *wait, uint64_t now_ms);
 
-/* Store the timeout of the wait @name, if that exists and is overdue. Once stored, it also holds
- * in a cluster with an earlier clock. */
+/* Mark the wait @name as timed out, if it exists and is overdue. The timeout is stored so that
+ * it still holds if the task moves to a cluster whose clock is earlier. */
 MUST_USE enum status step_time_out(struct execution *execution, const struct task_row *task,
                                    struct slice name);
 
-/* See noun.h. */
+/* Maintenance callback that deletes the records of a removed task; see noun.h. */
 MUST_USE enum status step_purge(struct execution *execution, const struct purge *purge,
                                 uint32_t *budget, bool *done);
 
 struct step_filter {
-    enum step_kind kind; /* STEP_KINDS: any. */
-    struct slice name;   /* Empty: any. */
+    enum step_kind kind; /* STEP_KINDS matches any kind. */
+    struct slice name;   /* Empty matches any name. */
 };
 
-/* A page of records, by kind and name; see view.h. Any thread. */
+/* step_list() lists a page of records, sorted by kind and name; see view.h. Any thread. */
 typedef bool (*step_row_cb)(void *data, const struct step_row *step);
 MUST_USE enum status step_list(struct view *view, const struct task_row *task,
                                const struct step_filter *filter, struct buffer *position,

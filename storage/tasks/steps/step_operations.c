@@ -1,5 +1,5 @@
-/* A worker stores a step or suspends its task, and anyone sends a signal. Each operation refuses
- * before it writes, because a transaction may skip a refused signal. */
+/* The operations that store a step, suspend a task, and send a signal. Each does all its checks
+ * before it writes, because a transaction may skip a rejected signal without rolling back. */
 #include "storage/tasks/action.h"
 #include "storage/tasks/life.h"
 #include "storage/tasks/operations.h"
@@ -33,7 +33,8 @@ static struct step_row ended_record(const struct execution *execution, enum step
                              .ended_at_ms = execution->now_ms};
 }
 
-/* Attempts and their backoff count from the last progress. */
+/* Add a record and reset the attempt count, so attempts and backoff count from the last
+ * progress. */
 static enum status add_progress(struct execution *execution, struct task_row *task,
                                 struct step_row *step)
 {
@@ -75,8 +76,8 @@ enum status execute_task_step(struct execution *execution, const struct operatio
     return status == STATUS_OK ? task_save(execution, &was, &task) : status;
 }
 
-/* If @wait already has its outcome, or the children have finished, the task is due at once, so no
- * signal or end of a child is missed. */
+/* Release the task from its worker, and suspend it on @wait. If the wait has already ended, or
+ * the awaited children have finished, the task becomes due immediately, so no wakeup is lost. */
 static enum status release_for(struct execution *execution, const struct step_row *wait,
                                bool waits_for_children, const struct task_row *was,
                                struct task_row *task)
@@ -126,7 +127,7 @@ enum status execute_task_suspend(struct execution *execution, const struct opera
     return status;
 }
 
-/* Stores the signal in @wait, or refuses it. */
+/* Store the signal in @wait, or set a rejection in @result. */
 static enum status store_signal(struct execution *execution, const struct task_operation *given,
                                 struct task_row *task, struct step_row *wait,
                                 struct operation_result *result)
