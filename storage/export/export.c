@@ -11,10 +11,11 @@
 #include "storage/state/item_record.h"
 #include "storage/tasks/join.h"
 
-/* The text is passed on in pieces of about this size. Who keeps a rate rests after each. */
+/* Output is passed to the write callback in chunks of about this size. A callback that limits its
+ * rate sleeps between chunks. */
 #define PIECE_BYTES (64u << 10)
 
-/* --- The file --- */
+/* --- Writing the file --- */
 
 static enum status pass_on(struct export_walk *walk)
 {
@@ -75,7 +76,7 @@ static enum status add_end(struct export_walk *walk)
     return pass_on(walk);
 }
 
-/* --- Records by key --- */
+/* --- Scanning records by key prefix --- */
 
 enum status export_walk_records(struct view *view, struct key prefix, export_take_cb take,
                                 void *data)
@@ -108,7 +109,7 @@ static enum status take_agent(void *data, struct slice key, struct slice payload
     struct import_record record = {.kind = IMPORT_AGENT};
     enum status status = agent_row_decode(payload, &record.agent);
 
-    (void)key; /* The row has it. */
+    (void)key; /* The payload repeats the key's fields. */
     return status == STATUS_OK ? export_walk_add(data, &record) : status;
 }
 
@@ -124,7 +125,8 @@ static enum status take_item(void *data, struct slice key, struct slice payload)
     return export_walk_add(walk, &record);
 }
 
-/* A file links tasks only by their ids, so an import would make the newer task wait for @part. */
+/* Clear the link from @part to its parent or blocked task if a newer task has reused that id. The
+ * file links tasks only by id, so an import would make the newer task wait for @part. */
 static enum status drop_reused_id(const struct export_walk *walk, struct task_row *part)
 {
     struct slice *id = part->parent.size > 0 ? &part->parent : &part->blocks;
@@ -150,11 +152,11 @@ static enum status take_step(void *data, struct slice key, struct slice payload)
     struct import_record record = {.kind = IMPORT_STEP, .step.task_id = steps->task_id};
     enum status status = step_row_decode(payload, &record.step.row);
 
-    (void)key; /* The row has it. */
+    (void)key; /* The payload repeats the key's fields. */
     return status == STATUS_OK ? export_walk_add(steps->walk, &record) : status;
 }
 
-/* An entry of the index, which is in the order of object ids. */
+/* Export one task and its steps. Called for each entry of the task index, in object id order. */
 static enum status take_task(void *data, struct slice key, struct slice id)
 {
     struct import_record record = {.kind = IMPORT_TASK};
@@ -162,7 +164,7 @@ static enum status take_task(void *data, struct slice key, struct slice id)
     struct export_walk *walk = data;
     enum status status = task_read(walk->view->txn, walk->namespace_id, id, &task->row);
 
-    (void)key; /* The row has what is in it. */
+    (void)key; /* The task's row has the same information. */
     if (status == STATUS_OK) {
         status = drop_reused_id(walk, &task->row);
     }
@@ -186,7 +188,7 @@ static enum status take_schedule(void *data, struct slice key, struct slice payl
     struct new_task task;
     enum status status = schedule_row_decode(payload, &record.schedule);
 
-    (void)key; /* The row has it. */
+    (void)key; /* The payload repeats the key's fields. */
     if (status == STATUS_OK) {
         status = new_task_decode(record.schedule.task, &task);
     }
@@ -198,7 +200,7 @@ static enum status take_erasure(void *data, struct slice key, struct slice paylo
     struct import_record record = {.kind = IMPORT_ERASURE};
     enum status status = erasure_row_decode(payload, &record.erasure);
 
-    (void)key; /* The row has it. */
+    (void)key; /* The payload repeats the key's fields. */
     return status == STATUS_OK ? export_walk_add(data, &record) : status;
 }
 
@@ -233,7 +235,7 @@ static enum status take_answer(void *data, struct slice key, struct slice payloa
     return export_walk_add(walk, &record);
 }
 
-/* --- What is exported --- */
+/* --- Full and filtered exports --- */
 
 static enum status add_everything(struct export_walk *walk)
 {
@@ -266,7 +268,8 @@ static int compare_slices(const void *a, const void *b)
     return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
 }
 
-/* In sorted order, a prefix is followed by all that it includes. */
+/* Export each matching item once. After sorting, a prefix is directly followed by the longer
+ * prefixes that it covers, which are skipped. */
 static enum status add_items_by_prefix(struct export_walk *walk)
 {
     const size_t n = walk->options->n_prefixes;

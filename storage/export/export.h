@@ -1,6 +1,7 @@
-/* A namespace as a file in JSON Lines (line.h), as of one view.
+/* Exports a namespace from one consistent view as a JSON Lines file (line.h).
  *
- * Reads states of all feature levels. Memory does not grow with the namespace. Any thread. */
+ * Supports states of all feature levels. Memory use does not grow with the namespace. Callable from
+ * any thread. */
 #ifndef HOLDFAST_STORAGE_EXPORT_EXPORT_H
 #define HOLDFAST_STORAGE_EXPORT_EXPORT_H
 
@@ -8,7 +9,7 @@
 
 struct export_options {
     struct slice name;
-    const char *cluster_id; /* For the header; NULL: not known. */
+    const char *cluster_id; /* Written to the header; NULL if unknown. */
     /* With a filter, the file has only these sessions with their events, and the items whose keys
      * begin with one of these prefixes. Each object is written once; missing ones are left out. */
     bool is_filtered;
@@ -16,14 +17,16 @@ struct export_options {
     size_t n_sessions;
     const struct slice *prefixes;
     size_t n_prefixes;
-    /* Takes the next piece of the file, which ends with a whole line. A failure ends the export. */
+    /* Receives the next chunk of the file, which ends with a complete line. An error aborts the
+     * export. */
     enum status (*write)(void *data, struct slice bytes);
     void *data;
 };
 
-/* Write the whole file, uncompressed. STATUS_NOT_FOUND: there is no such namespace. STATUS_BUSY: it
- * is being imported. In both cases nothing was written.
- * A failure of @write is returned as it is, and @error is left alone. Others: those of view.h. */
+/* Write the whole export, uncompressed. Returns STATUS_NOT_FOUND if the namespace does not exist,
+ * or STATUS_BUSY if it is being imported; in both cases nothing is written. An error
+ * from @options->write is returned unchanged, without setting @error. For other errors, see
+ * view.h. */
 MUST_USE enum status export_namespace(struct view *view, const struct export_options *options,
                                       struct error *error);
 

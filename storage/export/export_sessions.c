@@ -1,9 +1,10 @@
-/* The sessions of an export. Each is followed by its events, and then by the ids that an import
- * cannot derive from them (storage/state/event_id.h):
+/* Exports sessions. Each session is followed by its events, and then by the event id records
+ * (storage/state/event_id.h) that an import cannot derive from those events:
  *
  * 1. Ids of events that were appended together with others, or that created the session.
- * 2. Ids whose events were rewound or trimmed. They are stored under the session,
- * 3. unless only their event leads to them, which waits to be purged. */
+ * 2. Ids of rewound or trimmed events, which are stored under the session.
+ * 3. Ids of rewound or trimmed events that can only be found through the event's record, because it
+ *    has not been purged yet. */
 #include <stdlib.h>
 
 #include "base/core/memory.h"
@@ -13,7 +14,8 @@
 #include "storage/state/event_record.h"
 #include "storage/state/expiry.h"
 
-/* An id of the first sort, which waits until the events are written. */
+/* The id of an event that shared an append with others or created the session. Buffered until all
+ * events of the session are written. */
 struct waiting_id {
     struct event_id known;
     size_t size;
@@ -23,8 +25,8 @@ struct waiting_id {
 struct session_walk {
     struct export_walk *walk;
     struct session_row row;
-    struct buffer ids;  /* Of struct waiting_id: at most LIMIT_LOG_EVENTS. */
-    enum status status; /* Of a callback that has returned false. */
+    struct buffer ids;  /* Array of at most LIMIT_LOG_EVENTS struct waiting_id. */
+    enum status status; /* The error that made a callback return false. */
 };
 
 static struct import_record id_record(const struct session_walk *session, struct slice id,
@@ -64,7 +66,8 @@ static enum status add_event(struct session_walk *session, const struct event_ro
     const struct event_id *known = &waiting.known;
     enum status status;
 
-    /* The file shows what came before an event, unless that was trimmed. */
+    /* Omit prev_seq if an import can infer it. It is needed only for the first event, whose
+     * predecessor was trimmed, and only if that was not seq - 1. */
     if (row->seq != session->row.first_seq || row->prev_seq == row->seq - 1) {
         record.event.row.prev_seq = 0;
     }
@@ -117,11 +120,11 @@ static enum status add_waiting_ids(const struct session_walk *session)
     return status;
 }
 
-/* --- Ids of events that are gone --- */
+/* --- Ids of rewound or trimmed events --- */
 
 static bool on_found(void *data, const struct event_row *row)
 {
-    (void)row; /* There is only one. */
+    (void)row; /* The requested range holds at most one event. */
     *(bool *)data = true;
     return true;
 }
@@ -165,12 +168,13 @@ static enum status take_stored_id(void *data, struct slice key, struct slice pay
     uint64_t object_id;
     struct slice id;
 
-    (void)payload; /* event_id_read() decodes it. */
+    (void)payload; /* event_id_read() reads the record again. */
     return key_parse_id_name(key, KEY_EVENT_ID, &object_id, &id) ? add_id_if_gone(data, id)
                                                                  : STATUS_CORRUPT;
 }
 
-/* An event that is still stored, in the log or not. */
+/* Called for each stored event, including removed ones that await purging. Exports the id of a
+ * removed event unless take_stored_id() has already done so. */
 static enum status take_stored_event(void *data, struct slice key, struct slice payload)
 {
     const struct session_walk *session = data;
@@ -218,7 +222,8 @@ static enum status add_session(struct session_walk *session, struct slice id)
     enum status status = view_session(walk->view, walk->namespace_id, id, &session->row);
 
     if (status != STATUS_OK) {
-        return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status; /* This view has shown it. */
+        /* The session was just found in the same view, so a missing one means corruption. */
+        return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
     }
     record.session = session->row;
     status = export_walk_add(walk, &record);
@@ -256,7 +261,7 @@ static enum status add_all(struct session_walk *session)
 }
 
 struct named {
-    uint64_t object_id; /* 0: there is no such session. */
+    uint64_t object_id; /* 0 if the session does not exist. */
     struct slice id;
 };
 

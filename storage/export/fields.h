@@ -1,7 +1,6 @@
-/* The members of a JSON object in an export, described by a table. One table is used to write an
- * object from a struct and to parse it into one, so the two cannot disagree. Private to this
- * folder.
- */
+/* Table-driven writing and parsing of the JSON objects in an export. The same table is used to
+ * write an object from a struct and to parse it into one, so the two cannot disagree. Private to
+ * this folder. */
 #ifndef HOLDFAST_STORAGE_EXPORT_FIELDS_H
 #define HOLDFAST_STORAGE_EXPORT_FIELDS_H
 
@@ -9,11 +8,11 @@
 
 #include "storage/export/line.h"
 
-/* More than any object has fields. */
+/* Must exceed the number of fields in any table. */
 #define EXPORT_MEMBERS 56u
 
 struct export_member {
-    struct slice name;  /* Decoded. */
+    struct slice name;  /* Unquoted and unescaped. */
     struct slice value; /* Compact JSON. */
 };
 
@@ -21,35 +20,35 @@ struct export_member {
 struct export_object {
     struct export_parser *parser;
     struct export_refusal *refusal;
-    char path[32]; /* What the names of its fields begin with in a refusal, like "task.". */
+    char path[32]; /* Prefix for field names in error messages, like "task.". */
     struct export_member members[EXPORT_MEMBERS];
     size_t n_members;
 };
 
-/* What is in the struct, and what is in the line. A member that is null counts as left out. */
+/* A field's C type and its JSON representation. A null member is treated as omitted. */
 enum export_form {
-    FORM_TEXT,     /* struct slice; a string. Empty: null. */
-    FORM_NUMBER,   /* uint64_t. 0 is null if the least value is above it. */
-    FORM_TIME,     /* uint64_t milliseconds; RFC 3339. 0: null. */
-    FORM_BOOL,     /* bool */
-    FORM_WORD,     /* An enum; one of its words. */
-    FORM_JSON,     /* struct slice of at most @most bytes; any value. Empty: null. */
-    FORM_DOCUMENT, /* The same for an object. Left out: {}. */
-    FORM_METADATA, /* The same, by the rules of metadata. */
-    FORM_OBJECT,   /* An object with the fields @inside, which are in the same struct. */
-    FORM_OTHER     /* Written by @write, if there is one; parsed by the caller, or ignored. */
+    FORM_TEXT,     /* struct slice, as a JSON string; an empty slice is null. */
+    FORM_NUMBER,   /* uint64_t; 0 is written as null if the field's minimum is above 0. */
+    FORM_TIME,     /* uint64_t milliseconds, as an RFC 3339 string; 0 is null. */
+    FORM_BOOL,     /* bool, as true or false. */
+    FORM_WORD,     /* An enum, as the matching string of @words. */
+    FORM_JSON,     /* struct slice with any JSON value of up to @most bytes; empty is null. */
+    FORM_DOCUMENT, /* Like FORM_JSON, but must be an object; defaults to {}. */
+    FORM_METADATA, /* Like FORM_DOCUMENT, but checked against the metadata rules. */
+    FORM_OBJECT,   /* A nested object, whose fields (@inside) are stored in the same struct. */
+    FORM_OTHER     /* Written by @write, if set; parsed by the caller, or ignored. */
 };
 
 #define FIELD_IS_REQUIRED 1u
-#define FIELD_IS_COMPUTED 2u /* An import computes it: any value is accepted, and ignored. */
-#define FIELD_IS_RARE     4u /* Not written when it is 0, false or empty. */
+#define FIELD_IS_COMPUTED 2u /* An import computes the field, so the parser ignores its value. */
+#define FIELD_IS_RARE     4u /* The field is not written when it is 0, false or empty. */
 
 struct export_text_rule {
     bool (*is_valid)(struct slice text);
-    const char *expected; /* Completes "must be". */
+    const char *expected; /* Follows "must be" in the error message. */
 };
 
-/* A table ends with {0}. */
+/* One field of an object. A table of fields ends with {0}. */
 struct export_field {
     const char *name;
     enum export_form form;
@@ -59,13 +58,13 @@ struct export_field {
     uint64_t most;
     uint64_t otherwise; /* The default of a number, a word or a boolean. */
     const struct export_text_rule *rule;
-    const char *const *words; /* Ends with NULL. */
+    const char *const *words; /* For FORM_WORD: the enum's names, ending with NULL. */
     const struct export_field *inside;
-    /* Of FORM_OTHER: append the value. False, with nothing appended: the member is left out. */
+    /* For FORM_OTHER: append the value, or append nothing and return false to omit the member. */
     bool (*write)(const void *base, struct buffer *text);
 };
 
-/* The rows of tables. The file with the table defines FIELD_BASE as the type of its struct. */
+/* Initializers for table rows. The including file must define FIELD_BASE as the struct's type. */
 /* clang-format off */
 #define FIELD(field, its_form, member, ...) \
     {.name = (field), .form = (its_form), .offset = offsetof(FIELD_BASE, member), __VA_ARGS__}
@@ -81,16 +80,16 @@ void export_fields_write(const struct export_field *fields, const void *base, st
 void export_write_object(const struct export_field *fields, const void *base, struct buffer *text);
 void export_write_base64(struct slice bytes, struct buffer *text);
 
-/* All functions below that return false have filled in the refusal. */
+/* When a function below returns false, it has stored the reason in the object's refusal. */
 
-/* Split @text into its members. */
+/* Initialize @object by splitting the JSON object @text into its members. */
 bool export_object_open(struct export_object *object, struct export_parser *parser,
                         struct slice text, struct export_refusal *refusal);
-/* The same for @value, which belongs to the member @name of @outer. */
+/* Like export_object_open(), for the nested object @value, which is member @name of @outer. */
 bool export_object_enter(struct export_object *object, const struct export_object *outer,
                          const char *name, struct slice value);
 
-/* Set the fields of the zeroed @base. A member that is not in @fields is refused. */
+/* Parse the members into @base, which must be zeroed. Rejects members that are not in @fields. */
 bool export_fields_parse(const struct export_object *object, const struct export_field *fields,
                          void *base);
 
@@ -98,20 +97,21 @@ bool export_fields_parse(const struct export_object *object, const struct export
 bool export_object_parse(const struct export_object *outer, const char *name, struct slice value,
                          const struct export_field *fields, void *base);
 
-/* Is the member there, even as null? */
+/* True if the member is present, even if it is null. */
 bool export_object_has(const struct export_object *object, const char *name);
-/* Its JSON text; empty if it is left out or null. */
+/* Return the member's JSON text; empty if the member is omitted or null. */
 struct slice export_object_get(const struct export_object *object, const char *name);
-/* The bytes of a string, or of the base64 in it; empty if it is left out or null. */
+/* Decode a string member or a base64 member. The result is empty if it is omitted or null. */
 bool export_object_string(const struct export_object *object, const char *name,
                           struct slice *string);
 bool export_object_base64(const struct export_object *object, const char *name,
                           struct slice *bytes);
 
-/* An empty buffer, whose content stays until the next line. */
+/* Return an empty scratch buffer, which stays valid until the next line is parsed. */
 struct buffer *export_object_buffer(const struct export_object *object);
 
-/* Refuse the member @name, or with "" the object. Returns false. */
+/* Record a parse error for the member @name, or for the whole object if @name is "". Always returns
+ * false. */
 bool export_refuse(const struct export_object *object, const char *name, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 

@@ -14,24 +14,27 @@
 #include "storage/json/jsontext.h"
 #include "storage/state/merge.h"
 
-#define NAME_BYTES      64u /* Of a name in a refusal; a longer one is cut. */
+#define NAME_BYTES      64u /* Field names in error messages are truncated to this length. */
 #define TIME_TEXT_BYTES 128u
 
-/* --- Refusals --- */
+/* --- Parse errors --- */
 
 bool export_refuse(const struct export_object *object, const char *name, const char *format, ...)
 {
     struct export_refusal *refusal = object->refusal;
     va_list arguments;
 
-    (void)snprintf(refusal->field, sizeof refusal->field, "%s%s", object->path, name); /* Fits. */
+    /* The path and the name are both bounded, so this cannot be truncated. */
+    (void)snprintf(refusal->field, sizeof refusal->field, "%s%s", object->path, name);
     va_start(arguments, format);
-    (void)vsnprintf(refusal->detail, sizeof refusal->detail, format, arguments); /* May be cut. */
+    /* A truncated message is acceptable. */
+    (void)vsnprintf(refusal->detail, sizeof refusal->detail, format, arguments);
     va_end(arguments);
     return false;
 }
 
-/* A name from the file may hold anything, and a refusal is shown on terminals. */
+/* Copy @name, replacing control characters with "?". Names in the file are untrusted, and error
+ * messages are printed on terminals. */
 static void copy_printable(struct slice name, char copy[NAME_BYTES + 1])
 {
     size_t size = 0;
@@ -80,7 +83,7 @@ struct buffer *export_object_buffer(const struct export_object *object)
     return &parser->buffers[parser->n_used++];
 }
 
-/* Give the last buffer back, unless something was written to it. */
+/* Return the most recently acquired buffer to the parser's pool if it is still empty. */
 static void return_unused(const struct export_object *object, const struct buffer *buffer)
 {
     object->parser->n_used -= buffer->size == 0 ? 1 : 0;
@@ -106,8 +109,8 @@ static void add_member(struct export_object *object, struct jsontext *reader, st
     return_unused(object, buffer);
 }
 
-/* An object with more than EXPORT_MEMBERS has an unknown one among the first, so the others are
- * only checked. */
+/* Split @text into members. Those after the first EXPORT_MEMBERS are only checked for syntax: such
+ * an object is rejected anyway, because one of the stored members must be unknown. */
 static enum status split(struct export_object *object, struct slice text, struct error *error)
 {
     struct jsontext_inside inside;
@@ -116,7 +119,7 @@ static enum status split(struct export_object *object, struct slice text, struct
 
     jsontext_begin(&reader, text);
     if (jsontext_peek(&reader) != '{') {
-        (void)jsontext_skip(&reader); /* The reader tells what is wrong with it. */
+        (void)jsontext_skip(&reader); /* jsontext_finish() reports any error. */
         return jsontext_finish(&reader, error) == STATUS_OK
                    ? error_set(error, STATUS_INVALID, "the line is not a JSON object")
                    : STATUS_INVALID;
@@ -126,7 +129,7 @@ static enum status split(struct export_object *object, struct slice text, struct
         if (object->n_members < EXPORT_MEMBERS) {
             add_member(object, &reader, name);
         } else {
-            (void)jsontext_skip(&reader); /* Likewise. */
+            (void)jsontext_skip(&reader); /* jsontext_finish() reports any error. */
         }
     }
     return jsontext_finish(&reader, error);
@@ -149,7 +152,7 @@ bool export_object_open(struct export_object *object, struct export_parser *pars
     if (split(object, text, &error) == STATUS_OK) {
         return true;
     }
-    /* The caller knows the number of the line. */
+    /* Strip "line 1" from the message: only the caller knows the line's number in the file. */
     return strncmp(error.text, first_line, sizeof first_line - 1) == 0
                ? export_refuse(object, "", "invalid JSON at %s", error.text + sizeof first_line - 1)
                : export_refuse(object, "", "%s", error.text);
@@ -159,13 +162,14 @@ bool export_object_enter(struct export_object *object, const struct export_objec
                          const char *name, struct slice value)
 {
     if (value.size == 0 || value.data[0] != '{') {
-        (void)export_refuse(outer, name, "must be an object"); /* Always false. */
+        (void)export_refuse(outer, name, "must be an object"); /* Always returns false. */
         return false;
     }
     if (!export_object_open(object, outer->parser, value, outer->refusal)) {
         return false;
     }
-    (void)snprintf(object->path, sizeof object->path, "%.15s%.15s.", outer->path, name); /* Fits. */
+    /* Cannot be truncated. */
+    (void)snprintf(object->path, sizeof object->path, "%.15s%.15s.", outer->path, name);
     return true;
 }
 
@@ -209,7 +213,7 @@ bool export_object_string(const struct export_object *object, const char *name,
     return true;
 }
 
-/* PostgreSQL, MySQL and base64(1) break lines after 76 characters. */
+/* Remove line breaks: PostgreSQL, MySQL and base64(1) wrap base64 after 76 characters. */
 static struct slice without_line_breaks(const struct export_object *object, struct slice text)
 {
     struct buffer *joined;
@@ -241,7 +245,7 @@ bool export_object_base64(const struct export_object *object, const char *name, 
     return true;
 }
 
-/* --- Values: each is there, and is not null. --- */
+/* --- Parsing values that are present and not null --- */
 
 static bool parse_text(const struct export_object *object, const struct export_field *field,
                        struct slice value, struct slice *text)
@@ -275,7 +279,7 @@ static bool parse_time(const struct export_object *object, const struct export_f
     char text[TIME_TEXT_BYTES] = "";
     int64_t ms;
 
-    /* Compact text has no escape for any character of a time. */
+    /* No unescaping is needed: compact JSON never escapes the characters of a timestamp. */
     if (value.data[0] == '"' && value.size <= sizeof text) {
         memcpy(text, value.data + 1, value.size - 2);
     }
@@ -284,7 +288,7 @@ static bool parse_time(const struct export_object *object, const struct export_f
                              "must be a time before the year 10000 with its offset from UTC, "
                              "like " TIMESTAMP_EXAMPLE);
     }
-    *time_ms = ms < 1 ? 1 : (uint64_t)ms; /* 0 would mean that there is none. */
+    *time_ms = ms < 1 ? 1 : (uint64_t)ms; /* 0 is reserved for "no time". */
     return true;
 }
 
@@ -387,8 +391,8 @@ static bool set_default(const struct export_object *object, const struct export_
 
 /* --- Objects --- */
 
-/* Put each member's value at the place of its field. Members are usually in the order of the
- * fields, so the search goes on where the last one ended. */
+/* Store each member's value in @values at the index of its field. Members usually come in table
+ * order, so each search resumes where the previous one ended. */
 static bool sort_values(const struct export_object *object, const struct export_field *fields,
                         struct slice values[EXPORT_MEMBERS])
 {

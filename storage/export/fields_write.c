@@ -55,7 +55,7 @@ static void write_slice(enum export_form form, struct slice value, struct buffer
     }
 }
 
-/* False: the member is left out. */
+/* Append the field's value. Returns false if the member should be omitted. */
 static bool write_value(const struct export_field *field, const void *base, struct buffer *text)
 {
     const void *value = (const uint8_t *)base + field->offset;

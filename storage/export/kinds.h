@@ -1,5 +1,5 @@
-/* The kinds of lines that hold an object of the namespace. Their fields are released: a field may
- * be added, but none is removed, renamed or restricted. Private to this folder. */
+/* The kinds of export lines that hold an object of the namespace. Their fields are a released
+ * format: fields may be added, but never removed, renamed or restricted. Private to this folder. */
 #ifndef HOLDFAST_STORAGE_EXPORT_KINDS_H
 #define HOLDFAST_STORAGE_EXPORT_KINDS_H
 
@@ -7,8 +7,8 @@
 
 struct export_kind {
     const char *name;
-    const struct export_field *fields; /* Of struct import_record. */
-    /* Parse the fields of FORM_OTHER, and check what concerns several fields. May be NULL. */
+    const struct export_field *fields; /* Offsets refer to struct import_record. */
+    /* Parses the FORM_OTHER fields and does the checks that span several fields. May be NULL. */
     bool (*finish)(const struct export_object *object, struct import_record *record);
     /* Append members whose names depend on their values. May be NULL. */
     void (*write_more)(const struct import_record *record, struct buffer *text);
@@ -28,7 +28,7 @@ extern const struct export_kind export_kind_agent;
 extern const struct export_kind export_kind_task;
 extern const struct export_kind export_kind_step;
 extern const struct export_kind export_kind_schedule;
-/* Call this before the fields of a task or a schedule are used. */
+/* Build the field tables for tasks and schedules. Must be called before they are used. */
 void export_prepare_task_kinds(void);
 
 /* line.c */

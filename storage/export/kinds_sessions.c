@@ -1,4 +1,4 @@
-/* The lines of sessions, their events, and what is remembered of both: see kinds.h. */
+/* The export lines for sessions, events, event ids and deleted sessions: see kinds.h. */
 #include "base/text/hex.h"
 #include "storage/export/kinds.h"
 
@@ -7,7 +7,7 @@
 #define FIELD_SEQ(field, member, ...)                                                              \
     FIELD(field, FORM_NUMBER, member, .most = LIMIT_IMPORT_SEQ, __VA_ARGS__)
 
-/* --- Hashes: 16 hexadecimal digits for each of their numbers --- */
+/* --- Hashes, written as 16 hexadecimal digits per 64-bit word --- */
 
 static bool write_hash(const uint64_t *numbers, size_t n, struct buffer *text)
 {
@@ -104,7 +104,7 @@ static bool finish_event(const struct export_object *object, struct import_recor
     if (record->event.row.data.size > 0) {
         return true;
     }
-    /* The data may be null, but it has to be there. */
+    /* "data" may be null, but must be present. */
     record->event.row.data = slice_of_string("null");
     return export_object_has(object, "data") || export_refuse(object, "data", "is required");
 }

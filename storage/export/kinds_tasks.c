@@ -61,7 +61,7 @@ static bool parse_error(const struct export_object *object, struct slice *type,
     return true;
 }
 
-/* Ids need no escapes. */
+/* Write "AGENT/INSTANCE", or null if there is no holder. Ids never need JSON escaping. */
 static bool write_holder(struct slice agent_id, struct slice instance_id, struct buffer *text)
 {
     if (instance_id.size == 0) {
@@ -76,7 +76,8 @@ static bool write_holder(struct slice agent_id, struct slice instance_id, struct
     return true;
 }
 
-/* The agent in it is not compared with the task's, so that a file can give a task to another. */
+/* Extract the instance id from "AGENT/INSTANCE". The agent part is not compared with the task's
+ * agent, so that an edited file can reassign the task to another agent. */
 static bool parse_holder(const struct export_object *object, struct slice *instance_id)
 {
     const uint8_t *slash = NULL;
@@ -144,7 +145,7 @@ static bool write_attempts(const void *base, struct buffer *text)
     return true;
 }
 
-/* Append the attempt @value to @stored, in the form of attempts.h. */
+/* Parse the attempt @value and append it to @stored, encoded as described in attempts.h. */
 static bool parse_attempt(const struct export_object *task, struct slice value, unsigned index,
                           struct buffer *stored)
 {
@@ -153,7 +154,7 @@ static bool parse_attempt(const struct export_object *task, struct slice value, 
     struct buffer *encoded;
     char name[32];
 
-    (void)snprintf(name, sizeof name, "attempts[%u]", index); /* Fits. */
+    (void)snprintf(name, sizeof name, "attempts[%u]", index); /* Cannot be truncated. */
     if (!export_object_enter(&object, task, name, value) ||
         !export_fields_parse(&object, attempt_fields, &attempt) ||
         !parse_holder(&object, &attempt.row.holder) ||
@@ -280,7 +281,7 @@ static bool write_cancelling(const void *base, struct buffer *text)
     return true;
 }
 
-/* They follow the fields with which the task was created. */
+/* In a task's line, these fields follow the ones that were given at its creation. */
 static const struct export_field progress_fields[] = {
     FIELD_COUNT("blocked_by", task.row.blocked_by),
     FIELD("status", FORM_WORD, task.row.status, .words = task_statuses),
@@ -320,7 +321,7 @@ static struct export_field field_at(const struct task_field *field, size_t offse
     return (struct export_field){
         .name = field->name,
         .form = forms[field->form],
-        /* Earlier releases import a file that does not use the later fields. */
+        /* Omit newer fields when unused, so that older releases can still import the file.  */
         .flags = ((field->flags & TASK_IS_REQUIRED) != 0 ? FIELD_IS_REQUIRED : 0) |
                  (field->level > FEATURE_LEVEL_IMPORTS ? FIELD_IS_RARE : 0),
         .offset = offset,
@@ -375,7 +376,8 @@ static bool finish_task(const struct export_object *object, struct import_record
     if (!export_object_has(object, "lane") && row->parent.size == 0) {
         row->lane = row->session_id;
     }
-    /* A row that the API shows does not say since when. */
+    /* A task copied from an API response has "cancelling" but no "cancel_requested_at", so use a
+     * nonzero placeholder. */
     if (row->cancelled_at_ms == 0 &&
         slice_equals_string(export_object_get(object, "cancelling"), "true")) {
         row->cancelled_at_ms = 1;
@@ -470,7 +472,8 @@ static bool finish_schedule(const struct export_object *object, struct import_re
     if (cron_parse(schedule->cron, schedule->id, &cron, &error) != STATUS_OK) {
         return export_refuse(object, "cron", "%s", error.text);
     }
-    /* Earlier versions stored zones that a new schedule may not have, but that still work. */
+    /* Older versions stored time zones that are now rejected for new schedules. Accept such a zone
+     * if it can still be resolved. */
     if (cron_check_zone(schedule->time_zone, &names, &error) != STATUS_OK &&
         cron_next(&cron, schedule->time_zone, 0, &next_ms) == STATUS_NOT_FOUND) {
         return export_refuse(object, "time_zone", "%s", error.text);

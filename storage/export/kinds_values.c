@@ -1,4 +1,4 @@
-/* The lines of items, erasures and answers: see kinds.h. */
+/* The export lines for items, erasures and answers (stored idempotent responses): see kinds.h. */
 #include "base/text/grammar.h"
 #include "storage/export/kinds.h"
 #include "storage/json/document.h"
@@ -28,7 +28,7 @@ static bool write_content_type(const void *base, struct buffer *text)
     return true;
 }
 
-/* JSON is written as text, unless its escapes make that longer than base64. */
+/* True if the value is JSON, and escaping it as a string takes no more space than base64. */
 static bool is_text(const struct item_row *item)
 {
     size_t size = item->value.size;
@@ -46,7 +46,8 @@ static bool is_text(const struct item_row *item)
     return size <= (item->value.size + 2) / 3 * 4;
 }
 
-/* The member "value_text" or "value_base64", so that the value is examined once. */
+/* Append either "value_text" or "value_base64". Two table fields would each have to scan the value
+ * to make this choice. */
 static void write_value(const struct import_record *record, struct buffer *text)
 {
     if (is_text(&record->item)) {
@@ -76,7 +77,8 @@ static const struct export_field item_fields[] = {
     {0},
 };
 
-/* Read the one member that has the value, and set *@name to it. */
+/* Parse whichever of "value", "value_text" and "value_base64" is present; set *@name to its
+ * name. */
 static bool parse_value(const struct export_object *object, struct slice *value, const char **name)
 {
     bool has_text = export_object_get(object, "value_text").size > 0;
@@ -100,7 +102,8 @@ static bool parse_value(const struct export_object *object, struct slice *value,
            export_refuse(object, *name, "one of value, value_text and value_base64 is required");
 }
 
-/* The programs of the first feature level accepted what jansson does, which skips zero bytes. */
+/* True if feature level 1 accepted @value as JSON. That level validated with jansson, which skips
+ * NUL bytes. */
 static bool was_json_at_first(struct slice value)
 {
     json_t *tree;
@@ -148,7 +151,8 @@ const struct export_kind export_kind_item = {"item", item_fields, finish_item, w
 
 /* --- erasure --- */
 
-/* An unfinished erasure adds to them. */
+/* The counters are capped to prevent overflow, because an unfinished erasure keeps adding to
+ * them. */
 #define FIELD_DELETED(field, member) FIELD(field, FORM_NUMBER, member, .most = LIMIT_IMPORT_SEQ)
 
 static const struct export_field deleted_fields[] = {
@@ -224,7 +228,8 @@ static bool write_key_base64(const void *base, struct buffer *text)
     return true;
 }
 
-/* What fits into no command may not fit into a line either. An import reports the null. */
+/* A response that is too large for a command might exceed the line limit too, so it is written as
+ * null. An import reports it as skipped. */
 static bool write_stored(const void *base, struct buffer *text)
 {
     struct slice stored = ((const struct import_record *)base)->answer.stored;

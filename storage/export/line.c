@@ -6,7 +6,7 @@
 #include "storage/export/kinds.h"
 #include "storage/json/jsontext.h"
 
-/* A buffer that has held more is released, so that the parser holds about one line at most. */
+/* Larger buffers are freed between lines, so the parser holds memory for about one line at most. */
 #define KEPT_BUFFER_BYTES (16u << 10)
 
 const struct export_text_rule export_rule_id = {
@@ -73,7 +73,7 @@ static const struct export_field namespace_fields[] = {
 
 static bool write_format(const void *base, struct buffer *text)
 {
-    (void)base; /* It is the same in all. */
+    (void)base; /* The format version is a constant. */
     buffer_append_number(text, EXPORT_FORMAT);
     return true;
 }
@@ -97,7 +97,8 @@ void export_header_write(const struct export_header *header, struct buffer *text
     buffer_append_byte(text, '}');
 }
 
-/* The format comes first: it explains why a later file has unknown fields. */
+/* Check the format version first: for a file in a newer format, that is a more useful error than
+ * "unknown field". */
 static bool parse_header(const struct export_object *object, struct export_header *header)
 {
     struct slice text = export_object_get(object, "format");
@@ -114,7 +115,7 @@ static bool parse_header(const struct export_object *object, struct export_heade
     return export_fields_parse(object, header_fields, header);
 }
 
-/* --- The end --- */
+/* --- The end line --- */
 
 static bool write_sha256(const void *base, struct buffer *text)
 {
@@ -188,7 +189,7 @@ static bool parse_record(const struct export_object *object, struct slice name,
                          "schedule, erasure, deleted_session, answer or end");
 }
 
-/* --- Any line --- */
+/* --- Parsing a line of any kind --- */
 
 static void forget_line(struct export_parser *parser)
 {

@@ -1,9 +1,9 @@
-/* One line of an export (docs/export-format.md): a JSON object that describes the file, one object
- * of the namespace, or the end of the file.
+/* Parses and writes one line of an export (docs/export-format.md). Each line is a JSON object: the
+ * header, one object of the namespace, or the end marker.
  *
- * A line is parsed without context. The order of lines, names that occur twice and the checksum are
- * checked by whoever reads the file. Any thread that may wait for a disk: the time zone of a
- * schedule is looked up. */
+ * Lines are parsed independently, so the caller must check their order, duplicate names and the
+ * checksum. Call only from threads that may block on disk I/O, because parsing a schedule looks up
+ * its time zone. */
 #ifndef HOLDFAST_STORAGE_EXPORT_LINE_H
 #define HOLDFAST_STORAGE_EXPORT_LINE_H
 
@@ -12,12 +12,12 @@
 #include "storage/schema/import/record.h"
 #include "storage/schema/quota.h"
 
-/* The format that this program writes. It reads this one and all earlier ones. */
+/* The format version that this program writes. It also reads all earlier versions. */
 #define EXPORT_FORMAT 1u
 
 #define EXPORT_SHA256_BYTES 32u
 
-/* Zero or empty: not given. The metadata is always a JSON object. */
+/* A zero or empty field was not given. The metadata is always a JSON object. */
 struct export_header {
     struct slice name;
     struct slice metadata;
@@ -29,13 +29,13 @@ struct export_header {
 };
 
 struct export_end {
-    uint64_t lines; /* Before this one. */
+    uint64_t lines; /* Number of lines before the end line. */
     uint8_t sha256[EXPORT_SHA256_BYTES];
 };
 
 enum export_line_kind { EXPORT_LINE_HEADER, EXPORT_LINE_RECORD, EXPORT_LINE_END };
 
-/* Only the member that @kind names is set. */
+/* Only the member selected by @kind is set. */
 struct export_line {
     enum export_line_kind kind;
     struct export_header header;
@@ -43,35 +43,35 @@ struct export_line {
     struct export_end end;
 };
 
-/* Both are UTF-8. The detail is a sentence of its own, which does not repeat the field. */
+/* Why a line was rejected. Both strings are UTF-8; @detail does not repeat the field's name. */
 struct export_refusal {
-    char field[128]; /* Like "user_id" or "task.priority"; empty: the line as a whole. */
+    char field[128]; /* Like "user_id" or "task.priority"; empty if the whole line is at fault. */
     char detail[ERROR_MAX_TEXT];
 };
 
-/* More than the names and values that are converted before a line is accepted or refused. */
+/* Must exceed the number of names and values that parsing one line can decode. */
 #define EXPORT_PARSER_BUFFERS 400u
 
-/* Memory that is reused from line to line. A zeroed struct is ready. */
+/* Scratch memory that is reused from line to line. Initialize by zeroing. */
 struct export_parser {
     /* Private. */
     struct buffer buffers[EXPORT_PARSER_BUFFERS];
     size_t n_used;
 };
 
-/* Parse @text, a line without its line feed, and check it against the rules and limits of the API.
- * Fields that are left out get their defaults; times, revisions and seq stay 0. @line borrows from
- * @text, and from @parser until its next call. STATUS_INVALID: @refusal says why. */
+/* Parse @text, a line without its line feed, and validate it against the API's rules and limits.
+ * Omitted fields get their defaults; times, revisions and seq stay 0. @line borrows from @text, and
+ * from @parser until the next call. On STATUS_INVALID, @refusal has the reason. */
 MUST_USE enum status export_line_parse(struct export_parser *parser, struct slice text,
                                        struct export_line *line, struct export_refusal *refusal);
 
-/* Release its memory; it can be used again. */
+/* Free the parser's memory. The parser can be reused afterwards. */
 void export_parser_close(struct export_parser *parser);
 
 /* The "kind" of a record's line, like "event_id". */
 const char *export_kind_name(enum import_kind kind);
 
-/* Append a line, without a line feed. @record is one that was parsed or read from a state. */
+/* Append a line, without a line feed. @record must have been parsed or read from the state. */
 void export_header_write(const struct export_header *header, struct buffer *text);
 void export_record_write(const struct import_record *record, struct buffer *text);
 void export_end_write(const struct export_end *end, struct buffer *text);

@@ -12,15 +12,15 @@
 #define KINDS 256u
 
 struct range {
-    struct slice start; /* Owned. */
-    bool is_prefix;     /* Else only this key. */
+    struct slice start; /* A heap copy, owned by the range. */
+    bool is_prefix;     /* If false, the range contains only the key @start. */
 };
 
 struct needed_keys {
     const struct export_options *options;
-    struct buffer ranges[KINDS]; /* Of struct range, by the first byte of their keys. */
-    unsigned kind;               /* The ranges of this kind are sorted, ... */
-    size_t position;             /* ... and those before this one are passed. */
+    struct buffer ranges[KINDS]; /* Arrays of struct range, indexed by the first key byte. */
+    unsigned kind;               /* The kind being scanned; its ranges are sorted. */
+    size_t position;             /* Index of the current range within that kind. */
 };
 
 static void add(struct needed_keys *needed, struct key key, bool is_prefix)
@@ -43,7 +43,7 @@ static void add_prefix(struct needed_keys *needed, struct key prefix)
     add(needed, prefix, true);
 }
 
-/* --- What a record leads to --- */
+/* --- Adding the keys that a record refers to --- */
 
 static enum status follow_namespace(struct needed_keys *needed, struct slice payload)
 {
@@ -103,7 +103,7 @@ static enum status follow_event(struct needed_keys *needed, struct slice key, st
     return status;
 }
 
-/* --- The pass --- */
+/* --- The scan in key order --- */
 
 static int compare_ranges(const void *a, const void *b)
 {
@@ -116,7 +116,8 @@ static bool contains(const struct range *range, struct slice key)
                             : slice_equals(key, range->start);
 }
 
-/* The first range that contains @key or comes after it; NULL: there is none. */
+/* Advance to the first range that contains @key or starts after it. Returns NULL if none is
+ * left. */
 static const struct range *find_range(struct needed_keys *needed, struct slice key)
 {
     for (;;) {

@@ -1,4 +1,4 @@
-/* What the parts of export_namespace() share: the file that is being written. Private to this
+/* The state of an export in progress, shared by export.c and export_sessions.c. Private to this
  * folder. */
 #ifndef HOLDFAST_STORAGE_EXPORT_WALK_H
 #define HOLDFAST_STORAGE_EXPORT_WALK_H
@@ -13,15 +13,15 @@ struct export_walk {
     struct view *view;
     const struct export_options *options;
     uint64_t namespace_id;
-    struct buffer text; /* Whole lines that were not passed on yet. */
+    struct buffer text; /* Complete lines not yet passed to options->write. */
     uint64_t lines;
-    EVP_MD_CTX *digest; /* Of what was passed on. */
+    EVP_MD_CTX *digest; /* Running SHA-256 of the lines written so far. */
     bool has_write_failed;
 };
 
 /* export.c */
 
-/* Add the line of @record. Statuses: those of options->write. */
+/* Append the line for @record. Fails only if options->write fails. */
 MUST_USE enum status export_walk_add(struct export_walk *walk, const struct import_record *record);
 
 /* Call @take with each record whose key begins with @prefix, in the order of keys. */
@@ -31,7 +31,7 @@ MUST_USE enum status export_walk_records(struct view *view, struct key prefix, e
 
 /* export_sessions.c */
 
-/* Add the sessions that the options ask for, with their events and the ids of events. */
+/* Append the sessions selected by the options, with their events and event ids. */
 MUST_USE enum status export_walk_sessions(struct export_walk *walk);
 
 #endif
