@@ -1,8 +1,8 @@
-/* One IMPORT_PUT while it is executed, and the functions that store each kind of record.
+/* The state of one IMPORT_PUT during execution, and the functions that store each kind of record.
  *
- * Such a function stores its record, skips it, or refuses it. The machine undoes a batch with a
- * refused record. `holdfast` checks a file before --replace deletes anything, so execution refuses
- * only what that check finds too, and repairs all else. Only the apply thread. */
+ * Each function stores, skips or rejects its record. A rejected record rolls back the whole batch.
+ * `holdfast` validates a file before --replace deletes anything, so execution rejects only errors
+ * that this validation also finds, and repairs all others. Apply thread only. */
 #ifndef HOLDFAST_STORAGE_IMPORT_BATCH_H
 #define HOLDFAST_STORAGE_IMPORT_BATCH_H
 
@@ -11,10 +11,10 @@
 
 struct import_batch {
     struct execution *execution;
-    struct import_row row; /* As it will be stored. */
-    /* What became of the current record: */
+    struct import_row row; /* The import's updated row, saved after the batch. */
+    /* The outcome for the current record. */
     enum import_skip skip;
-    const char *refusal; /* The text of OUTCOME_INVALID_RECORD; NULL: it is not refused. */
+    const char *refusal; /* Message for OUTCOME_INVALID_RECORD; NULL unless rejected. */
 };
 
 /* In objects.c: */
@@ -34,16 +34,16 @@ MUST_USE enum status import_task(struct import_batch *batch, const struct import
 MUST_USE enum status import_task_step(struct import_batch *batch, const struct import_step *given);
 MUST_USE enum status import_schedule(struct import_batch *batch, const struct schedule_row *given);
 
-/* --- What these functions share --- */
+/* --- Shared helpers --- */
 
-/* Both return STATUS_OK. */
+/* Mark the current record as rejected or skipped. Both return STATUS_OK. */
 MUST_USE enum status import_refuse(struct import_batch *batch, const char *refusal);
 MUST_USE enum status import_skip(struct import_batch *batch, enum import_skip reason);
 
-/* @time_ms, or the entry's time if it is not given. */
+/* Return @time_ms, or the log entry's time if @time_ms is 0. */
 uint64_t import_time(const struct import_batch *batch, uint64_t time_ms);
 
-/* @document, or "{}" if it is not given. */
+/* Return @document, or "{}" if it is empty. */
 struct slice import_object(struct slice document);
 
 /* The times of a session or an item. */
@@ -54,20 +54,20 @@ struct import_times {
     uint64_t expires_at_ms;
 };
 
-/* Complete the times that a file gives. A merge is a new write, which starts the ttl again. */
+/* Fill in the times that the file omits. A merge counts as a new write, which restarts the TTL. */
 struct import_times import_times(const struct import_batch *batch, struct import_times given);
 
 /* A session or an item that is about to be written. */
 struct import_write {
-    uint64_t replaces;     /* As in struct import_record. */
-    uint64_t old_revision; /* Of the last update of the one that exists; 0: it is missing. */
-    uint64_t old_bytes;    /* That are counted under its name, also if it has expired. */
+    uint64_t replaces;     /* Newest revision that a merge may overwrite; 0 if none. */
+    uint64_t old_revision; /* Last update of the existing object; 0 if there is none. */
+    uint64_t old_bytes;    /* Quota bytes of the existing object, even if it has expired. */
     uint64_t new_bytes;
-    uint64_t expires_at_ms; /* Of the new one. */
-    const char *duplicate;  /* The refusal if a file has it twice. */
+    uint64_t expires_at_ms; /* Expiry time of the new object. */
+    const char *duplicate;  /* Error message if the file contains the object twice. */
 };
 
-/* Whether to write it. If not, it is skipped or refused. */
+/* True if the object should be written. Otherwise, marks the record as skipped or rejected. */
 bool import_admits(struct import_batch *batch, const struct import_write *write);
 
 #endif

@@ -1,4 +1,4 @@
-/* IMPORT_BEGIN: check that the import may begin, make its namespace, and write its row. */
+/* IMPORT_BEGIN: checks that the import may start, creates its namespace, and writes its row. */
 #include <inttypes.h>
 
 #include "storage/import/operations.h"
@@ -14,7 +14,7 @@ static void refuse(struct operation_result *result, enum outcome outcome, const 
     result->text = slice_of_string(text);
 }
 
-/* --- Erasures since the file's time --- */
+/* --- Erasures that the import would undo --- */
 
 struct erased {
     const struct import_begin_operation *begin;
@@ -22,8 +22,9 @@ struct erased {
     uint64_t n;
 };
 
-/* Within the file's millisecond, the revision tells what came later. A whole import begins an
- * unfinished erasure of the file anew, but a merge does not. */
+/* True if the import could restore data that the erasure @row removes. If the erasure was requested
+ * in the same millisecond as the export, the revision breaks the tie. An erasure that was
+ * unfinished at export time is restarted by a full import, but not by a merge. */
 static bool is_undone(const struct import_begin_operation *begin, const struct erasure_row *row)
 {
     if (row->requested_at_ms > begin->time_ms ||
@@ -44,7 +45,8 @@ static bool note_erasure(void *data, const struct erasure_row *row)
     return true;
 }
 
-/* The api thread cannot decide this, as an erasure may be on its way through the log. */
+/* Reject the import if it would undo an erasure. The api thread cannot check this, because an
+ * erasure may be in the log but not yet executed. */
 static enum status check_erasures(struct execution *execution,
                                   const struct import_begin_operation *begin, uint64_t namespace_id,
                                   struct operation_result *result)
@@ -60,9 +62,9 @@ static enum status check_erasures(struct execution *execution,
     return status;
 }
 
-/* --- Beginning --- */
+/* --- Starting the import --- */
 
-/* @ns has the id 0 if it does not exist. */
+/* Reject the import if its mode conflicts with the namespace. @ns->id is 0 if none exists. */
 static void check_namespace(const struct import_begin_operation *begin,
                             const struct namespace_row *ns, unsigned level,
                             struct operation_result *result)
@@ -126,7 +128,8 @@ static enum status begin_merge(struct execution *execution,
     return write_row(execution, begin, false, &was, result);
 }
 
-/* An import that runs in the former namespace ends with it, when that is purged. */
+/* Start a create or replace import. An import that is still running in the replaced namespace ends
+ * when that namespace is purged. */
 static enum status begin_whole(struct execution *execution,
                                const struct import_begin_operation *begin, bool is_new_name,
                                struct operation_result *result)

@@ -1,4 +1,4 @@
-/* Importing items, erasures and answers: see batch.h. */
+/* Importing items, erasures and answers (stored idempotent responses): see batch.h. */
 #include "storage/import/batch.h"
 #include "storage/nouns/erasure.h"
 #include "storage/nouns/idempotency.h"
@@ -56,8 +56,9 @@ enum status import_item(struct import_batch *batch, const struct import_record *
 
 /* --- Erasures --- */
 
-/* Later erasures get their revisions as ids, which are above the id of the import. So an id that is
- * higher, or in use, is replaced by the highest free one. STATUS_END: there is none. */
+/* Choose the id of an imported erasure. Future erasures use their revisions as ids, and those are
+ * above the import's id. So if *@id is above the import's id, or in use, replace it with the
+ * highest free id that is not. Returns STATUS_END if no id is free. */
 static enum status choose_id(struct import_batch *batch, uint64_t *id)
 {
     struct execution *execution = batch->execution;
@@ -96,7 +97,7 @@ enum status import_erasure(struct import_batch *batch, const struct erasure_row 
     return status == STATUS_OK ? erasure_import(batch->execution, &row) : status;
 }
 
-/* --- Answers --- */
+/* --- Stored idempotent responses --- */
 
 enum status import_answer(struct import_batch *batch, const struct import_answer *given)
 {

@@ -1,4 +1,4 @@
-/* The functions that execute the operations of an import. Only the apply thread. */
+/* The functions that execute the operations of an import. Apply thread only. */
 #ifndef HOLDFAST_STORAGE_IMPORT_OPERATIONS_H
 #define HOLDFAST_STORAGE_IMPORT_OPERATIONS_H
 

@@ -1,8 +1,8 @@
 /* Importing sessions: see batch.h.
  *
- * The events of a session and their ids come first, in any number of batches. They are written
- * under a new object id that only the import's row knows. The session's row comes last, so clients
- * see all of a session or nothing. */
+ * A session's events and event ids arrive first, in any number of batches. They are written under a
+ * new object id that only the import's row refers to. The session's row is written last, so clients
+ * see either the whole session or nothing. */
 #include "storage/import/batch.h"
 #include "storage/nouns/event_log.h"
 #include "storage/nouns/session.h"
@@ -18,7 +18,8 @@ static uint64_t highest(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-/* Make row.log that of the session @id. False: it holds the events of another session. */
+/* Start collecting events for the session @id in batch->row.log, unless already started. Returns
+ * false if the events of another session are pending. */
 static bool open_log(struct import_batch *batch, struct slice id)
 {
     struct session_row *log = &batch->row.log;
@@ -85,7 +86,7 @@ enum status import_event(struct import_batch *batch, const struct import_event *
     return given->row.id.size > 0 ? add_id(batch, given, event.row.seq) : STATUS_OK;
 }
 
-/* Is the event @seq of the log there, and does it have @id? */
+/* Set *@has to whether event @seq exists in the pending session and has the id @id. */
 static enum status has_event(struct import_batch *batch, uint64_t seq, struct slice id, bool *has)
 {
     struct key key = key_event(batch->row.log.object_id, seq);
@@ -101,8 +102,8 @@ static enum status has_event(struct import_batch *batch, uint64_t seq, struct sl
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-/* The record of an id whose event is in the log keeps its hash. One that contradicts that event is
- * ignored. */
+/* Import an event id record. If the id's event was imported, keep the hash that was computed from
+ * the event. A record that contradicts that event is ignored. */
 enum status import_event_id(struct import_batch *batch, const struct import_event_id *given)
 {
     struct execution *execution = batch->execution;
@@ -139,9 +140,10 @@ enum status import_event_id(struct import_batch *batch, const struct import_even
 
 /* --- Sessions --- */
 
-/* Clients may hold numbers of another log under this id: of the session that is replaced, of one
- * that was deleted, or of the source, which went on after the export. The time in steps is above
- * them all. The revision is higher only for a moment after a restore, or if the clock is behind. */
+/* Choose the session's next event number. Clients may have seen other events under this session id:
+ * from a replaced or deleted session, or from the source after the export. Unless the import is
+ * gapless, numbering therefore jumps to origin_time_steps(), which exceeds all of those. The
+ * revision is a higher bound only briefly after a restore, or if the clock is behind. */
 static void set_numbers(const struct import_batch *batch, const struct session_row *given,
                         const struct session_row *replaced, struct session_row *row)
 {
@@ -163,7 +165,8 @@ static void set_numbers(const struct import_batch *batch, const struct session_r
 }
 
 /* The session's position in lists with sort=updated. All later writes must sort after it. A file
- * from another system has only times, which fit: its import raises the revision far above them. */
+ * from another system has only timestamps. These can serve as positions, because importing such a
+ * file raises the revision far above them. */
 static uint64_t updated_revision(const struct import_batch *batch, const struct session_row *given,
                                  uint64_t updated_at_ms)
 {

@@ -1,4 +1,4 @@
-/* IMPORT_PUT, IMPORT_END and IMPORT_DISCARD. Each names its import, and can be repeated. */
+/* IMPORT_PUT, IMPORT_END and IMPORT_DISCARD. Each carries the import's id and is safe to retry. */
 #include <inttypes.h>
 
 #include "storage/import/batch.h"
@@ -46,8 +46,8 @@ static enum status save(struct execution *execution, const struct import_row *wa
     return status == STATUS_OK ? answer(execution, row, result) : status;
 }
 
-/* Read the import that @operation names. False: nothing is to be done, as *@status or @result says.
- */
+/* Read the import that @operation refers to. Returns false after an error (in *@status) or a
+ * rejection (in @result). */
 static bool find_for(struct execution *execution, const struct operation *operation,
                      struct import_row *row, struct operation_result *result, enum status *status)
 {
@@ -66,7 +66,7 @@ static bool find_for(struct execution *execution, const struct operation *operat
 
 /* --- Batches --- */
 
-/* NULL if the import takes a record of @kind now. */
+/* Return why the import cannot accept a record of @kind at this point, or NULL if it can. */
 static const char *check_kind(const struct import_row *row, enum import_kind kind)
 {
     bool is_of_session = kind == IMPORT_SESSION || kind == IMPORT_EVENT || kind == IMPORT_EVENT_ID;
@@ -112,7 +112,7 @@ static enum status store(struct import_batch *batch, const struct import_record 
     return STATUS_CORRUPT;
 }
 
-/* Store records until one is refused. Those that are skipped are added to @skipped. */
+/* Store the records, stopping at the first rejected one. Skipped records are listed in @skipped. */
 static enum status store_all(struct import_batch *batch, struct slice records,
                              struct buffer *skipped, struct operation_result *result)
 {
@@ -183,7 +183,7 @@ enum status execute_import_put(struct execution *execution, const struct operati
     return status;
 }
 
-/* --- The end --- */
+/* --- Ending or discarding the import --- */
 
 static enum status open_namespace(struct execution *execution, const struct import_row *row)
 {

@@ -1,7 +1,7 @@
 /* Importing agents, tasks and schedules: see batch.h.
  *
- * A task finds its place as a new one does, so lanes fill in the order of the file. No worker can
- * take it before IMPORT_END. */
+ * An imported task is queued like a newly created one, so lanes fill in file order. No worker can
+ * take the task before IMPORT_END. */
 #include "storage/import/batch.h"
 #include "storage/schema/feature.h"
 #include "storage/tasks/agent.h"
@@ -42,7 +42,7 @@ enum status import_agent(struct import_batch *batch, const struct agent_row *giv
 
 /* --- Tasks --- */
 
-/* Set the object id of the agent of @row, which is made if the file has no line for it. */
+/* Set row->agent_object_id. The agent is created if the file had no line for it. */
 static enum status find_agent(struct import_batch *batch, struct task_row *row)
 {
     struct execution *execution = batch->execution;
@@ -59,8 +59,9 @@ static enum status find_agent(struct import_batch *batch, struct task_row *row)
     return status;
 }
 
-/* The worker of a running task stays at the source. So the task is queued again and its attempt
- * does not count, unless it was being cancelled. */
+/* Build the row to store. The worker of a running task is still connected to the source cluster, so
+ * the task is requeued and the attempt is not counted. If it was being cancelled, it becomes
+ * cancelled instead. */
 static struct task_row make_task(const struct import_batch *batch, const struct task_row *given)
 {
     struct task_row row = *given;
@@ -101,8 +102,8 @@ static struct slice *link_of(struct task_row *row, enum task_attribute index)
     return index == TASK_BY_PARENT ? &row->parent : &row->blocks;
 }
 
-/* If @row would close a cycle, whose tasks wait or are kept forever, it loses its link. Only a task
- * with earlier parts or children can close one. */
+/* Clear the parent or blocks link of @row if it would close a cycle, whose tasks would wait or be
+ * retained forever. That is possible only if a task imported earlier links to @row. */
 static enum status break_cycle(struct execution *execution, enum task_attribute index,
                                struct task_row *row)
 {
@@ -126,8 +127,8 @@ static enum status break_cycle(struct execution *execution, enum task_attribute 
     return status == STATUS_END || status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-/* Count the parts or the children of @row that came before it in the file. Holdfast exports them
- * after it. */
+/* Count the already imported tasks that block @row or are its children, depending on @index.
+ * Holdfast's own exports list such tasks after @row. */
 static enum status count_earlier(struct execution *execution, enum task_attribute index,
                                  struct task_row *row)
 {
@@ -190,7 +191,8 @@ static enum status save_queued(struct execution *execution, struct task_row *row
     return status == STATUS_OK ? task_save(execution, NULL, row) : status;
 }
 
-/* The task did not end here and now, so the metrics and last_failed_at must not say that. */
+/* Save a task that had already ended. Undo the side effects of task_save() on the metrics and on
+ * last_failed_at, which would record the task as ending now. */
 static enum status save_ended(struct execution *execution, struct task_row *row)
 {
     uint64_t n_ended = execution->tasks_ended[row->status];
@@ -211,14 +213,16 @@ static enum status save_ended(struct execution *execution, struct task_row *row)
     return status;
 }
 
-/* The export may have been made before maintenance had cancelled them. */
+/* If @parent has ended, have maintenance cancel its unfinished children. The export may have been
+ * taken before the source cluster had cancelled them. */
 static enum status cancel_late_children(struct execution *execution, const struct task_row *parent)
 {
     return !task_is_unfinished(parent) && parent->children > 0 ? children_release(execution, parent)
                                                                : STATUS_OK;
 }
 
-/* A child that was being cancelled ends with its import, and can thus wake its parent. */
+/* Count the imported @child in its parent. A child that was being cancelled ends when it is
+ * imported, which can wake the parent. */
 static enum status count_child(struct execution *execution, const struct task_row *given,
                                const struct task_row *child)
 {
@@ -282,7 +286,8 @@ enum status import_task(struct import_batch *batch, const struct import_task *gi
     return status == STATUS_OK ? count_child(execution, &given->row, &row) : status;
 }
 
-/* The limit on bytes does not apply: signals to existing waits can exceed it. */
+/* Import a step without checking the task's limit on step bytes: signals to existing waits can
+ * legitimately exceed it. */
 enum status import_task_step(struct import_batch *batch, const struct import_step *given)
 {
     struct execution *execution = batch->execution;
@@ -300,7 +305,7 @@ enum status import_task_step(struct import_batch *batch, const struct import_ste
                                    : status;
     }
     if (was.steps >= step_limit(execution)) {
-        /* Without the record, the task would execute that step again. */
+        /* Skipping the record would make the task execute the step again. */
         return execution->feature_level >= FEATURE_LEVEL_MANY_STEPS
                    ? import_refuse(batch, "task_id names a task that cannot have more steps")
                    : import_skip(batch, IMPORT_SKIP_TOO_LARGE);
@@ -314,7 +319,8 @@ enum status import_task_step(struct import_batch *batch, const struct import_ste
 
 /* --- Schedules --- */
 
-/* It keeps its next time. If that has passed at IMPORT_END, the leader makes it up. */
+/* The schedule keeps its next run time. If that time has passed at IMPORT_END, the leader creates
+ * the overdue task. */
 enum status import_schedule(struct import_batch *batch, const struct schedule_row *given)
 {
     struct execution *execution = batch->execution;
