@@ -19,7 +19,7 @@ static void refuse(struct jsontext *reader, size_t at, const char *refusal)
     }
 }
 
-/* The byte at @at; 0 at the end, which no token of JSON has. */
+/* Return the byte at @at, or 0 past the end. No JSON token contains a NUL byte. */
 static uint8_t byte_at(const struct jsontext *reader, size_t at)
 {
     return at < reader->text.size ? reader->text.data[at] : 0;
@@ -37,7 +37,7 @@ void jsontext_begin(struct jsontext *reader, struct slice text)
 
 void jsontext_allow_envelope(struct jsontext *reader)
 {
-    reader->spare_levels = LIMIT_JSON_DEPTH; /* Far more than any response adds. */
+    reader->spare_levels = LIMIT_JSON_DEPTH; /* Far more nesting than any response adds. */
 }
 
 /* --- Tokens --- */
@@ -71,7 +71,7 @@ uint8_t jsontext_peek(struct jsontext *reader)
     return byte_at(reader, reader->at);
 }
 
-/* The size of the escape at @at; 0: refused. */
+/* Return the length of the escape sequence at @at, or 0 after recording an error. */
 static size_t skip_escape(struct jsontext *reader, size_t at)
 {
     uint8_t letter = byte_at(reader, at + 1);
@@ -94,7 +94,8 @@ static size_t skip_escape(struct jsontext *reader, size_t at)
     return 2;
 }
 
-/* What is neither plain ASCII nor the end of the string; 0: refused. */
+/* Validate the escape, control character or non-ASCII character at @at in a string. Returns its
+ * length, or 0 after recording an error. */
 static size_t skip_special(struct jsontext *reader, size_t at)
 {
     uint8_t c = reader->text.data[at];
@@ -115,11 +116,11 @@ static size_t skip_special(struct jsontext *reader, size_t at)
     return size;
 }
 
-/* The first place from @at on that holds a quote, a backslash, a control character or no ASCII, or
- * one of the last few places of @text.
+/* Return the offset of the first quote, backslash, control character or non-ASCII byte from @at on.
+ * Stops early when fewer than eight bytes remain.
  *
- * Eight bytes a step. Taking a number from each byte sets the highest bit of those that were
- * smaller; what that borrows can mark later bytes, too, but never an earlier one. */
+ * Tests eight bytes at a time: subtracting a constant from each byte sets the high bit of the bytes
+ * that are smaller. A borrow can wrongly mark later bytes, but never an earlier one. */
 static size_t skip_ordinary(struct slice text, size_t at)
 {
     const uint64_t ones = UINT64_MAX / 0xff;
@@ -165,7 +166,7 @@ static void skip_string(struct jsontext *reader)
     refuse(reader, first, "unterminated string");
 }
 
-/* At least one digit. */
+/* Skip one or more digits, and return the offset after them. */
 static size_t skip_digits(struct jsontext *reader, size_t at)
 {
     if (!is_digit(byte_at(reader, at))) {
@@ -208,7 +209,7 @@ static void skip_word(struct jsontext *reader, const char *word)
     }
 }
 
-/* What people and programs send most often instead of a value. */
+/* The error message for a missing value, with hints for the most common mistakes. */
 static const char *why_no_value(const struct jsontext *reader)
 {
     uint8_t c = byte_at(reader, reader->at);
@@ -228,9 +229,9 @@ static const char *why_no_value(const struct jsontext *reader)
     return "expected a value";
 }
 
-/* --- Names --- */
+/* --- Detecting duplicate member names --- */
 
-#define FEW_NAMES 32 /* Quicker to compare each with each than to sort. */
+#define FEW_NAMES 32 /* Up to this count, pairwise comparison is faster than sorting. */
 
 static void note_name(struct jsontext *reader, struct slice name)
 {
@@ -254,8 +255,9 @@ static bool has_twins_among_few(const uint64_t *hashes, size_t n)
     return false;
 }
 
-/* Deals @hashes, whose lowest @shift bits are equal, into @spare by their next byte, and goes on
- * with each pile. So the time is linear, whichever names a client chooses. */
+/* Detect duplicates in @hashes, whose lowest @shift bits are equal, by radix sort: distribute them
+ * into @spare by their next byte, and recurse into each bucket. This takes linear time, whichever
+ * names a client chooses. */
 static bool has_twins(uint64_t *hashes, uint64_t *spare, size_t n, unsigned shift)
 {
     size_t places[UINT8_MAX + 2] = {0};
@@ -284,7 +286,7 @@ static bool has_twins(uint64_t *hashes, uint64_t *spare, size_t n, unsigned shif
     return false;
 }
 
-/* Are two of the @n hashes from the byte @first of @names on equal? */
+/* True if the @n hashes that start at byte offset @first of @names contain a duplicate. */
 static bool has_name_twice(struct buffer *names, size_t first, size_t n)
 {
     uint64_t *spare;
@@ -296,7 +298,7 @@ static bool has_name_twice(struct buffer *names, size_t first, size_t n)
     return has_twins(spare - n, spare, n, 0);
 }
 
-/* An object ends: forget its names. */
+/* At the end of an object, reject duplicate names, and pop the object's name hashes. */
 static void check_names(struct jsontext *reader, size_t first)
 {
     size_t n = (reader->names.size - first) / sizeof(uint64_t);
@@ -377,7 +379,7 @@ bool jsontext_next(struct jsontext *reader, struct jsontext_inside *inside, stru
     return reader->refusal == NULL;
 }
 
-/* Calls itself for what is inside, and jsontext_enter() limits how deep. */
+/* Recursive; jsontext_enter() limits the depth. */
 static void skip_value(struct jsontext *reader)
 {
     struct jsontext_inside inside;
@@ -421,7 +423,7 @@ struct slice jsontext_skip(struct jsontext *reader)
 {
     size_t first;
 
-    (void)jsontext_peek(reader); /* For the white space only. */
+    (void)jsontext_peek(reader); /* Only skips white space. */
     first = reader->at;
     skip_value(reader);
     return reader->refusal != NULL ? slice_of(NULL, 0)
@@ -430,7 +432,8 @@ struct slice jsontext_skip(struct jsontext *reader)
 
 /* --- Compact text --- */
 
-/* Behind the string that begins at @first. */
+/* Return the offset after the string that starts at @first. Sets *@is_loose if the string has
+ * escapes that compact JSON may write differently. */
 static size_t end_of_string(struct slice text, size_t first, bool *is_loose)
 {
     size_t at = first + 1;
@@ -445,11 +448,11 @@ static size_t end_of_string(struct slice text, size_t first, bool *is_loose)
     return at + 1;
 }
 
-/* Append @value, which was checked. */
+/* Append @value, which must be valid JSON, in compact form. */
 static void compact(struct slice value, struct buffer *text)
 {
     struct buffer decoded = BUFFER_EMPTY;
-    size_t done = 0; /* Up to here, all is appended or left out. */
+    size_t done = 0; /* Input before this offset has been appended or dropped. */
     size_t at = 0;
 
     while (at < value.size) {
@@ -479,7 +482,7 @@ struct slice jsontext_take(struct jsontext *reader, struct buffer *scratch)
     size_t n_loose;
     struct slice value;
 
-    (void)jsontext_peek(reader); /* What is before the value is not part of it. */
+    (void)jsontext_peek(reader); /* Skip leading white space, so that n_loose excludes it. */
     n_loose = reader->n_loose;
     value = jsontext_skip(reader);
     if (reader->n_loose == n_loose || value.size == 0) {
@@ -490,7 +493,7 @@ struct slice jsontext_take(struct jsontext *reader, struct buffer *scratch)
     return buffer_slice(scratch);
 }
 
-/* --- The end --- */
+/* --- Finishing and reporting errors --- */
 
 static enum status explain(const struct jsontext *reader, struct error *error)
 {
@@ -513,7 +516,7 @@ static enum status explain(const struct jsontext *reader, struct error *error)
 
 enum status jsontext_finish(struct jsontext *reader, struct error *error)
 {
-    (void)jsontext_peek(reader); /* White space may follow. */
+    (void)jsontext_peek(reader); /* Skip trailing white space. */
     if (reader->at < reader->text.size) {
         refuse(reader, reader->at, "unexpected text after the value");
     }
@@ -527,6 +530,6 @@ enum status jsontext_check(struct slice *text, struct error *error)
 
     jsontext_begin(&reader, *text);
     *text = reader.text;
-    (void)jsontext_skip(&reader); /* What is wrong is told now: */
+    (void)jsontext_skip(&reader); /* jsontext_finish() reports any error. */
     return jsontext_finish(&reader, error);
 }

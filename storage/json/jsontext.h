@@ -1,18 +1,18 @@
-/* JSON as text: the grammar of RFC 8259, without making values of it. So what comes out is what
- * went in, also what no other type holds: all digits of a number, and half of an emoji at the end
- * of a string that JavaScript has cut. No object has a name twice, as programs would not agree on
- * what it means.
+/* A JSON reader that validates the grammar of RFC 8259 without converting values. It therefore
+ * preserves what native types would lose: all digits of a number, and an unpaired surrogate at the
+ * end of a string that JavaScript has truncated. Duplicate member names are rejected, because
+ * parsers disagree on their meaning.
  *
- * A reader goes over the text once, from outside to inside. After a refusal all its functions do
- * nothing, and jsontext_finish() tells the reason. Pure, any thread. */
+ * A reader makes a single pass over the text. After an error, its functions do nothing, and
+ * jsontext_finish() reports the reason. No I/O or global state; usable on any thread. */
 #ifndef HOLDFAST_STORAGE_JSONTEXT_H
 #define HOLDFAST_STORAGE_JSONTEXT_H
 
 #include "base/core/buffer.h"
 #include "base/core/error.h"
 
-/* The feature level (feature.h) whose programs store and merge any JSON text. Those below refuse
- * what document_parse() refuses. */
+/* From this feature level (feature.h) on, nodes store and merge any JSON text. Below it, they
+ * reject whatever document_parse() rejects. */
 #define JSONTEXT_LEVEL 2
 
 struct jsontext {
@@ -21,57 +21,57 @@ struct jsontext {
     size_t at;
     unsigned depth;
     unsigned spare_levels;
-    size_t n_loose;      /* White space and escapes so far that compact text does not have. */
-    struct buffer names; /* The hashes of those in the objects that are open. */
-    const char *refusal; /* What is wrong at @at; NULL: nothing. */
+    size_t n_loose;      /* White space and escapes seen so far that compaction would rewrite. */
+    struct buffer names; /* Stack of the hashes of member names in all open objects. */
+    const char *refusal; /* The first error, found at offset @at; NULL if none. */
 };
 
-/* The inside of an object or an array. */
+/* Iteration state for one object or array. */
 struct jsontext_inside {
     uint8_t end;
     bool has_begun;
-    size_t names; /* Where those of the object begin. */
+    size_t names; /* Offset of this object's first hash in the reader's @names. */
 };
 
-/* Begin to read @text, which stays where it is, until jsontext_finish(). A byte-order mark is
- * skipped.
- */
+/* Start reading @text, which is borrowed until jsontext_finish(). Skips a byte-order mark. */
 void jsontext_begin(struct jsontext *reader, struct slice text);
 
-/* The text is a response, which puts levels of its own around the values that a node accepted. */
+/* Raise the depth limit for reading a response, which wraps stored values in further levels. */
 void jsontext_allow_envelope(struct jsontext *reader);
 
-/* The byte that the next value begins with; 0: none does. */
+/* Skip white space and return the next byte; 0 at the end of the text or after an error. */
 uint8_t jsontext_peek(struct jsontext *reader);
 
-/* Go over the next value; gives its text as it is, empty if it was refused. */
+/* Validate and skip the next value. Returns its unchanged text, or an empty slice on error. */
 struct slice jsontext_skip(struct jsontext *reader);
 
-/* The same as compact text: without white space, and with UTF-8 instead of escapes where it can
- * be. Borrows from the text, or from @scratch if anything had to change. */
+/* Like jsontext_skip(), but return compact text: no white space, and UTF-8 instead of escapes where
+ * possible. The result borrows from the input, or from @scratch if it had to be rewritten. */
 struct slice jsontext_take(struct jsontext *reader, struct buffer *scratch);
 
-/* Enter the object or array that comes next, as jsontext_peek() told. */
+/* Enter the next value, which jsontext_peek() must have shown to be an object or an array. */
 struct jsontext_inside jsontext_enter(struct jsontext *reader);
 
-/* Go to the next value inside, which is then skipped, taken or entered. False: it has ended, and
- * was left, or something was refused. @name is that of an object's member, with its quotes. */
+/* Advance to the next member or element, which the caller must then skip, take or enter. For an
+ * object, @name is set to the member's name, including quotes. Returns false after consuming the
+ * closing bracket, or on error. */
 bool jsontext_next(struct jsontext *reader, struct jsontext_inside *inside, struct slice *name);
 
-/* The bytes of @string, which has its quotes: UTF-8, except that half of a surrogate pair becomes
- * three bytes of its own. Borrows from it, or from @scratch if it has escapes. */
+/* Unquote and unescape @string. The result is UTF-8, except that an unpaired surrogate is encoded
+ * as three bytes. It borrows from @string, or from @scratch if there were escapes. */
 struct slice jsontext_decode(struct slice string, struct buffer *scratch);
 
-/* Is @text a whole number? 3600000, 3600000.0 and 3.6E6 are the same one (JSON Schema, "integer"),
- * and languages that know only one kind of number write any of them. False: it is no number, has a
- * fraction, or is too large. */
+/* Parse @text as a whole number. As in JSON Schema's "integer", 3600000, 3600000.0 and 3.6E6 are
+ * equal, because languages with a single number type may write any of them. Returns false if @text
+ * is not a number, has a fraction, or is out of range. */
 bool jsontext_whole(struct slice text, bool *is_negative, uint64_t *number);
 bool jsontext_integer(struct slice text, int64_t *integer);
 
-/* Was the whole text one value? STATUS_INVALID with the place and the reason. */
+/* Release the reader. Unless the text was exactly one valid value, returns STATUS_INVALID with the
+ * position and reason in @error. */
 MUST_USE enum status jsontext_finish(struct jsontext *reader, struct error *error);
 
-/* Is *@text one value? Takes a byte-order mark off it. */
+/* Check that *@text is exactly one JSON value, and strip a leading byte-order mark from it. */
 MUST_USE enum status jsontext_check(struct slice *text, struct error *error);
 
 #endif

@@ -1,4 +1,4 @@
-/* What the strings and numbers of JSON text mean. */
+/* Decoding of JSON string and number tokens. */
 #include <limits.h>
 
 #include "storage/json/jsontext.h"
@@ -35,7 +35,7 @@ static void append_character(uint32_t character, struct buffer *bytes)
     }
 }
 
-/* Append what the escape at the start of @text means; gives its size. */
+/* Decode the escape sequence at the start of @text into @bytes. Returns the sequence's length. */
 static size_t decode_escape(struct slice text, struct buffer *bytes)
 {
     static const char letters[] = "bfnrt";
@@ -82,12 +82,12 @@ struct slice jsontext_decode(struct slice string, struct buffer *scratch)
 
 /* --- Numbers --- */
 
-/* A number in its parts: -12.50e3 */
+/* The components of a number, for example -12.50e3. */
 struct parts {
     bool is_negative;
-    struct slice whole;    /* 12 */
-    struct slice fraction; /* 50 */
-    int exponent;          /* 3; one that is out of all proportion is cut. */
+    struct slice whole;    /* "12" in the example. */
+    struct slice fraction; /* "50" in the example. */
+    int exponent;          /* 3 in the example. Huge exponents are capped. */
 };
 
 static size_t find_one_of(struct slice text, const char *bytes)
@@ -141,7 +141,7 @@ static bool is_number(struct slice text)
     return jsontext_skip(&reader).size == text.size;
 }
 
-/* Put a digit behind those of @number. False: it is too large then. */
+/* Append a decimal digit to *@number. Returns false on overflow. */
 static bool add_digit(uint64_t *number, unsigned digit)
 {
     return !__builtin_mul_overflow(*number, 10, number) &&
@@ -152,7 +152,7 @@ bool jsontext_whole(struct slice text, bool *is_negative, uint64_t *number)
 {
     struct parts parts;
     uint64_t value = 0;
-    int64_t n_whole; /* Digits before the point, when the exponent has moved it. */
+    int64_t n_whole; /* Digits before the decimal point, after applying the exponent. */
     int64_t place = 0;
 
     if (!is_number(text)) {

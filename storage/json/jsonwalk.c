@@ -9,7 +9,7 @@ static struct slice after_byte(struct slice text)
     return text.size == 0 ? text : jsonwalk_start(slice_from(text, 1));
 }
 
-/* With both quotes; 0 if the string does not end. */
+/* The length of the string at @place, including both quotes; 0 if it is unterminated. */
 static size_t string_size(struct slice place)
 {
     const uint8_t *end = place.data + place.size;
@@ -18,7 +18,7 @@ static size_t string_size(struct slice place)
     while ((quote = memchr(quote + 1, '"', (size_t)(end - quote - 1))) != NULL) {
         const uint8_t *escapes = quote;
 
-        while (escapes[-1] == '\\') { /* The opening quote ends this. */
+        while (escapes[-1] == '\\') { /* Stops at the opening quote at the latest. */
             escapes--;
         }
         if ((quote - escapes) % 2 == 0) {
@@ -28,7 +28,7 @@ static size_t string_size(struct slice place)
     return 0;
 }
 
-/* Without branches, so that the compiler uses vector instructions. */
+/* Written without branches, so that the compiler can vectorize the loop. */
 static bool has_quote_or_bracket(const uint8_t block[BLOCK_BYTES])
 {
     uint8_t found = 0;
@@ -41,7 +41,8 @@ static bool has_quote_or_bracket(const uint8_t block[BLOCK_BYTES])
     return found != 0;
 }
 
-/* The opening bracket of an array, and the whole blocks of numbers that follow it. */
+/* The number of bytes that can be skipped at the start of an array: the bracket, and the following
+ * full blocks that have no quote or bracket, as in an array of numbers. */
 static size_t numbers_size(struct slice place)
 {
     size_t size = 1;

@@ -1,8 +1,8 @@
-/* Moves through text that is known to be JSON, such as a stored value. It checks nothing, so it is
- * much faster than jsontext.h.
+/* Navigates text that is known to be valid JSON, such as a stored value. It validates nothing, so
+ * it is much faster than jsontext.h.
  *
  * A *place* is the text from the first byte of a value to the end of the document. An empty place
- * means that there is no such value. Pure, any thread. */
+ * means that the value does not exist. No I/O or global state; usable on any thread. */
 #ifndef HOLDFAST_STORAGE_JSONWALK_H
 #define HOLDFAST_STORAGE_JSONWALK_H
 
@@ -24,20 +24,20 @@ static inline struct slice jsonwalk_start(struct slice text)
     return text;
 }
 
-/* The text after the value. */
+/* Return the text that follows the value at @place. */
 struct slice jsonwalk_skip(struct slice place);
 
-/* The first element of an array, or the first name of an object. */
+/* Return the place of an array's first element, or of an object's first member name. */
 struct slice jsonwalk_first(struct slice place);
-/* The next one. @after is the text after the previous value. */
+/* Return the place of the next element or name. @after is the text after the previous value. */
 struct slice jsonwalk_next(struct slice after);
 
-/* The bytes of the string at *@place, as jsontext_decode() gives them. Moves *@place after it. */
+/* Decode the string at *@place with jsontext_decode(), and advance *@place past it. */
 struct slice jsonwalk_string(struct slice *place, struct buffer *scratch);
-/* The same for a member's name. Moves *@place to the member's value. */
+/* Like jsonwalk_string() for a member name, but advance *@place to the member's value. */
 struct slice jsonwalk_name(struct slice *place, struct buffer *scratch);
 
-/* The member @name, if @place is an object that has it. */
+/* Return the place of the value of member @name; empty unless @place is an object that has it. */
 struct slice jsonwalk_member(struct slice place, struct slice name, struct buffer *scratch);
 
 #endif

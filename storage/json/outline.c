@@ -7,7 +7,7 @@
 #include "storage/json/document.h"
 #include "storage/json/jsontext.h"
 
-/* What is parsed, and the memory for what has to be rewritten meanwhile. */
+/* The reader, with scratch buffers for decoded names and values. */
 struct parser {
     struct jsontext reader;
     struct buffer name;
@@ -43,8 +43,8 @@ static json_t *parse_text(struct parser *parser)
     return text.size == 0 ? NULL : string_of(text);
 }
 
-/* One that is too large for any type stays as large as can be: who reads it then refuses it by its
- * name. */
+/* Numbers beyond the range of a double are clamped, so that the caller can reject them with an
+ * error that names the field. */
 static json_t *real_of(struct slice number, struct buffer *text)
 {
     double real;
@@ -56,7 +56,7 @@ static json_t *real_of(struct slice number, struct buffer *text)
     return json_real(isfinite(real) ? real : copysign(DBL_MAX, real));
 }
 
-/* A value that has nothing inside. A string may end in half an emoji, as in jsontext_decode(). */
+/* Parse a scalar value. A string may contain unpaired surrogates, as in jsontext_decode(). */
 static json_t *parse_token(struct parser *parser)
 {
     struct slice text = jsontext_skip(&parser->reader);
@@ -82,7 +82,7 @@ static json_t *parse_token(struct parser *parser)
 
 static json_t *parse(struct parser *parser, const struct outline *expected);
 
-/* Put the next value into @object. @name has its quotes. False: refused. */
+/* Parse the next value into @object under @name, which is still quoted. Returns false on error. */
 static bool parse_member(struct parser *parser, const struct outline *outline, struct slice name,
                          json_t *object)
 {
@@ -94,12 +94,12 @@ static bool parse_member(struct parser *parser, const struct outline *outline, s
     if (value == NULL) {
         return false;
     }
-    key = jsontext_decode(name, &parser->name); /* What is inside has used the memory. */
+    key = jsontext_decode(name, &parser->name); /* Parsing the value may have reused the buffer. */
     CHECK(json_object_setn_new_nocheck(object, (const char *)key.data, key.size, value) == 0);
     return true;
 }
 
-/* How many members are built of an object or array that begins with @first. */
+/* The maximum number of members to keep for the object or array whose first byte is @first. */
 static size_t room_of(const struct parser *parser, const struct outline *expected, uint8_t first)
 {
     enum outline_kind kind = first == '{' ? OUTLINE_IS_OBJECT : OUTLINE_IS_ARRAY;
@@ -110,8 +110,8 @@ static size_t room_of(const struct parser *parser, const struct outline *expecte
     return expected != NULL && expected->kind == kind ? expected->most + 1 : 0;
 }
 
-/* The next value, for which the outline has @expected, or NULL. Calls itself for what is inside,
- * and jsontext_enter() limits how deep. */
+/* Parse the next value. @expected is its entry in the outline, or NULL if it has none. Recursive;
+ * jsontext_enter() limits the depth. */
 static json_t *parse(struct parser *parser, const struct outline *expected)
 {
     const struct outline element = OUTLINE_OBJECT("", expected == NULL ? NULL : expected->inside);
@@ -133,7 +133,7 @@ static json_t *parse(struct parser *parser, const struct outline *expected)
         } else if (first == '{') {
             is_good = parse_member(parser, element.inside, name, whole);
         } else {
-            /* Without an outline for its elements, an array has no objects. */
+            /* Without an outline for the elements, no nested objects are expected. */
             json_t *value = parse(parser, element.inside == NULL ? NULL : &element);
 
             is_good = json_array_append_new(whole, value) == 0;
@@ -192,7 +192,7 @@ enum status outline_parse_response(struct slice text, const struct outline *outl
 
 static void write_members(const json_t *object, const struct outline *outline, struct buffer *text)
 {
-    json_t *walked = (json_t *)object; /* Walking does not change it. */
+    json_t *walked = (json_t *)object; /* Iterating does not modify the object. */
     const char *lead = "{";
 
     for (void *iter = json_object_iter(walked); iter != NULL;

@@ -1,8 +1,9 @@
-/* JSON documents of which some parts stay text: Holdfast reads its own fields, and passes on what
- * clients keep in them (jsontext.h) without looking into it.
+/* Parses JSON into a tree in which some members remain text. Holdfast interprets its own fields,
+ * but passes the clients' data through without converting it (jsontext.h).
  *
- * An outline says which parts these are, and how large the others can be. So the tree of a request
- * is bounded by what its handler can accept, not by what a client sends. Pure, any thread. */
+ * An outline lists the members that remain text, and the maximum size of the others. A request's
+ * tree is thus bounded by what its handler accepts, not by what a client sends. No I/O or global
+ * state; usable on any thread. */
 #ifndef HOLDFAST_STORAGE_OUTLINE_H
 #define HOLDFAST_STORAGE_OUTLINE_H
 
@@ -11,18 +12,18 @@
 #include "base/core/buffer.h"
 #include "base/core/error.h"
 
-/* More than any object of a request has fields. */
+/* Must exceed the number of fields of any object in a request. */
 #define OUTLINE_FIELDS 32u
 
 enum outline_kind { OUTLINE_IS_TEXT, OUTLINE_IS_OBJECT, OUTLINE_IS_ARRAY };
 
-/* A member of an object. A list of them ends with {0}, and leaves out the members that are strings,
- * numbers, booleans or null. */
+/* Describes one member of an object. A list of these ends with {0}, and omits members that are
+ * parsed as strings, numbers, booleans or null. */
 struct outline {
     const char *name;
     enum outline_kind kind;
-    size_t most;                  /* Members of the object, or elements of the array. */
-    const struct outline *inside; /* Of the object, or of each one in the array. May be NULL. */
+    size_t most;                  /* Maximum number of members or elements. */
+    const struct outline *inside; /* Describes the object or each element; may be NULL. */
 };
 
 /* clang-format off */
@@ -32,25 +33,25 @@ struct outline {
 #define OUTLINE_ARRAY(name, most, inside) {(name), OUTLINE_IS_ARRAY, (most), (inside)}
 /* clang-format on */
 
-/* Parse @text, an object whose members @outline describes; it may be NULL. What stays text is there
- * as a string that holds compact JSON. Of the rest, a whole number that fits is an integer, however
- * it is written, and a string is as jsontext_decode() gives it.
+/* Parse @text, an object whose members are described by @outline (which may be NULL). Text members
+ * become strings that hold compact JSON. Elsewhere, a whole number in range becomes an integer in
+ * any notation, and strings are decoded by jsontext_decode().
  *
- * An object or array gets at most one member more than it may have, so that the caller sees that
- * it is too large. One that the outline does not expect is there, but empty. The grammar of all
- * that is left out is checked: STATUS_INVALID. */
+ * An object or array is truncated to its limit plus one member, so that the caller can detect the
+ * excess. An object or array that the outline does not expect is parsed as empty. Syntax errors
+ * return STATUS_INVALID, even in the parts that are dropped. */
 MUST_USE enum status outline_parse(struct slice text, const struct outline *outline, json_t **value,
                                    struct error *error);
 
-/* The same without bounds: nothing is left out. */
+/* Like outline_parse(), but without size limits: nothing is dropped. */
 MUST_USE enum status outline_parse_all(struct slice text, const struct outline *outline,
                                        json_t **value, struct error *error);
 
-/* outline_parse_all() for a response of a node, which may be deeper than a request. */
+/* Like outline_parse_all(), for a node's response, which may be nested deeper than a request. */
 MUST_USE enum status outline_parse_response(struct slice text, const struct outline *outline,
                                             json_t **value, struct error *error);
 
-/* Append @value, which has text where @outline says so, as compact JSON. */
+/* Append @value as compact JSON. Members that @outline marks as text are copied verbatim. */
 void outline_write(const json_t *value, const struct outline *outline, struct buffer *text);
 
 #endif

@@ -23,8 +23,9 @@ static struct patch_member *first_member(const struct patch *patch)
     return (struct patch_member *)(void *)patch->members.data;
 }
 
-/* @bytes, in a place that lasts. Nothing gets longer by being rewritten, so the memory that is
- * reserved at first never moves. */
+/* If @bytes is in the scratch buffer, copy it to memory that lives as long as the patch. Rewriting
+ * never lengthens the text, so the first reservation suffices and the buffer is never
+ * reallocated. */
 static struct slice keep(struct parser *parser, struct slice bytes)
 {
     struct buffer *rewritten = &parser->patch->rewritten;
@@ -38,7 +39,7 @@ static struct slice keep(struct parser *parser, struct slice bytes)
     return slice_from(buffer_slice(rewritten), rewritten->size - bytes.size);
 }
 
-/* Calls itself for what is inside, and jsontext_enter() limits how deep. */
+/* Append the next value and its nested members. Recursive; jsontext_enter() limits the depth. */
 static void read_member(struct parser *parser, uint32_t parent, struct slice name)
 {
     struct patch *patch = parser->patch;
@@ -70,7 +71,7 @@ static int compare_members(const void *a, const void *b)
     return slice_compare(left->name, right->name);
 }
 
-/* Sorted and not hashed: no choice of names makes that slow. */
+/* Build the lookup index by sorting: unlike a hash table, crafted names cannot make it slow. */
 static void sort_members(struct patch *patch)
 {
     size_t n = patch->root->n_inside;

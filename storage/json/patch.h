@@ -1,19 +1,19 @@
-/* A merge patch, read once into a flat list of its members, so that a merge can look them up by
- * name. It takes about 56 bytes for each member of an object, and nothing for what is inside of
- * arrays. Pure, one thread at a time. */
+/* A JSON merge patch, parsed into a flat list of members that a merge can look up by name. Uses
+ * about 56 bytes per object member; the contents of arrays are not indexed. Does no I/O. Not
+ * thread-safe. */
 #ifndef HOLDFAST_STORAGE_PATCH_H
 #define HOLDFAST_STORAGE_PATCH_H
 
 #include "base/core/buffer.h"
 #include "base/core/error.h"
 
-/* The members of an object follow it in the list, in the order of the text. */
+/* The list is in document order, so an object is directly followed by its members. */
 struct patch_member {
-    struct slice name;  /* Decoded. */
+    struct slice name;  /* Unquoted and unescaped. */
     struct slice value; /* Compact JSON; empty for an object. */
-    uint32_t n_inside;  /* Members that follow and belong to this one, at any depth. */
-    uint32_t parent;    /* The number of the object that has it. */
-    bool is_merged;     /* For the caller; false at first. */
+    uint32_t n_inside;  /* Number of descendants, which follow in the list. */
+    uint32_t parent;    /* List index of the enclosing object. */
+    bool is_merged;     /* For the caller's use; initially false. */
 };
 
 struct patch {
@@ -21,13 +21,13 @@ struct patch {
     /* Private. */
     struct buffer members;
     struct patch_member **by_name; /* All but the root, sorted by parent and name. */
-    struct buffer rewritten;       /* Names and values that differ from their text. */
+    struct buffer rewritten;       /* Storage for names and values that had to be rewritten. */
 };
 
-/* @text stays where it is until patch_close(). STATUS_INVALID: it is not JSON. */
+/* Parse @text, which is borrowed until patch_close(). Returns STATUS_INVALID if it is not JSON. */
 MUST_USE enum status patch_open(struct patch *patch, struct slice text);
 
-/* The member @name of @object; NULL: it has none. */
+/* Return the member @name of @object, or NULL if there is none. */
 struct patch_member *patch_find(const struct patch *patch, const struct patch_member *object,
                                 struct slice name);
 
@@ -43,8 +43,8 @@ static inline bool patch_is_null(const struct patch_member *member)
     return member->value.size > 0 && member->value.data[0] == 'n';
 }
 
-/* What follows @member and all that is inside of it: the next member of the same object, or the
- * same as for that object. */
+/* Return the list position after @member and its descendants. This is the next sibling, or, for the
+ * last member of an object, patch_after() of that object. */
 static inline struct patch_member *patch_after(struct patch_member *member)
 {
     return member + 1 + member->n_inside;

@@ -5,7 +5,7 @@
 
 enum token_use { TOKEN_AS_VALUE, TOKEN_AS_NAME };
 
-/* A string, a number, true, false or null. */
+/* Rewrite a string, a number, true, false or null. */
 static bool rewrite_token(struct slice token, enum token_use use, struct buffer *rewritten)
 {
     json_t *value;
@@ -22,7 +22,7 @@ static bool rewrite_token(struct slice token, enum token_use use, struct buffer 
     return is_good;
 }
 
-/* Calls itself for what is inside, and jsontext_enter() limits how deep. */
+/* Recursive; jsontext_enter() limits the depth. */
 static bool rewrite_value(struct jsontext *reader, struct buffer *rewritten)
 {
     uint8_t first = jsontext_peek(reader);

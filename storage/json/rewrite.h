@@ -1,12 +1,13 @@
-/* JSON text as the programs of the first feature level store it: what document_write() makes of
- * what document_parse() has read, but without the tree. Pure, any thread. */
+/* Normalizes JSON text to the form that feature level 1 stores: the result of document_parse() and
+ * then document_write(), but without building the tree. No I/O or global state; usable on any
+ * thread. */
 #ifndef HOLDFAST_STORAGE_REWRITE_H
 #define HOLDFAST_STORAGE_REWRITE_H
 
 #include "base/core/buffer.h"
 
-/* Append the rewritten @text. False: jsontext.h or document_parse() refuses it, and what was
- * appended is of no use. */
+/* Append the normalized @text. Returns false if jsontext.h or document_parse() rejects it; the
+ * caller must then discard the output. */
 bool rewrite_document(struct slice text, struct buffer *rewritten);
 
 #endif
