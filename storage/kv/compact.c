@@ -12,7 +12,7 @@
 
 #define COPY_SUFFIX ".compact"
 #define DATA_FILE   "/data.mdb"
-#define STEP_BYTES  (8U << 20) /* Of one transaction, whose pages are in memory. */
+#define STEP_BYTES  (8U << 20) /* Bytes per transaction, which keeps its dirty pages in memory. */
 
 static enum status check_room(struct store *store, struct compaction *compaction,
                               struct error *error)
@@ -103,7 +103,7 @@ static enum status copy_records(struct txn *txn, const char *directory,
     return status;
 }
 
-/* Returns LMDB's result. */
+/* Copy all records from @source into the "local" tree of @copy. Returns an LMDB error code. */
 static int put_local_records(MDB_cursor *source, struct store *copy)
 {
     MDB_txn *mdb;
@@ -125,7 +125,8 @@ static int put_local_records(MDB_cursor *source, struct store *copy)
     return mdb_txn_commit(mdb);
 }
 
-/* They record how much of the log this node has acknowledged, so they must not be lost. */
+/* Copy the node-local records. They must not be lost, because they record how much of the log this
+ * node has acknowledged. */
 static enum status copy_local_records(struct txn *txn, const char *directory,
                                       struct compaction *compaction, struct error *error)
 {

@@ -11,19 +11,20 @@
 
 struct compaction {
     void *data;
-    /* @bytes of records were copied so far. Anything but STATUS_OK cancels with that status. */
+    /* Called with the record bytes copied so far. An error cancels the compaction and is
+     * returned. */
     enum status (*on_progress)(void *data, uint64_t bytes, struct error *error);
-    /* Results: the size of the file. */
+    /* Output: the file's size before and after compaction. */
     uint64_t before_bytes;
     uint64_t after_bytes;
 };
 
-/* STATUS_DISK_FULL: there is no room for the copy. STATUS_CORRUPT: a record is damaged. Otherwise
- * as store_open(). */
+/* Returns STATUS_DISK_FULL if there is no space for the copy, STATUS_CORRUPT if a record is
+ * damaged, or an error of store_open(). */
 MUST_USE enum status compact_store(const char *directory, struct compaction *compaction,
                                    struct error *error);
 
-/* Remove the copy that a killed compaction has left, if any. */
+/* Remove the copy left by an interrupted compaction, if any. */
 MUST_USE enum status compact_clean_up(const char *directory, struct error *error);
 
 #endif

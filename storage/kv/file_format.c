@@ -1,8 +1,8 @@
-/* Tells a file of another version of LMDB from a damaged one.
+/* Distinguishes a file written by another LMDB version from a damaged file.
  *
  * A file begins with two meta pages. Each has a magic number and a version after the page header,
- * whose size differs between LMDB 0.9 and 1.0. Damage changes one of the two pages; another version
- * writes both in its own way. */
+ * whose size differs between LMDB 0.9 and 1.0. Damage normally affects only one of the two pages,
+ * whereas another version writes both in the same unexpected layout. */
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,7 +18,7 @@
 #define OWN_MAGIC_WORD ((MDB_VERSION_MAJOR == 0 ? sizeof(size_t) + 8 : 24) / sizeof(uint32_t))
 
 struct signature {
-    unsigned magic_word; /* Its position; 0: there is none. */
+    unsigned magic_word; /* Word index of the magic number; 0 if it was not found. */
     uint32_t version;
 };
 
@@ -51,7 +51,7 @@ bool file_format_is_foreign(const char *directory, int rv)
     for (off_t page = SMALLEST_PAGE; page <= LARGEST_PAGE && second.magic_word == 0; page *= 2) {
         second = read_signature(fd, page);
     }
-    (void)close(fd); /* Only read. */
+    (void)close(fd); /* The file was only read. */
     return first.magic_word != 0 && first.magic_word == second.magic_word &&
            first.version == second.version &&
            (rv == MDB_VERSION_MISMATCH || first.magic_word != OWN_MAGIC_WORD);

@@ -1,12 +1,12 @@
-/* Looks keys up in LMDB, and checks what a miss depends on.
+/* Key lookups in LMDB that also verify a "not found" result.
  *
  * A record's checksum protects only the reads that find it. A flipped bit in a key or a branch page
- * makes a search end in the wrong place, which looks like a missing record. So the two records
- * around that place must be in order, and have valid checksums. */
+ * makes a search end in the wrong place, which looks like a missing record. So after a miss, the
+ * two neighboring records must be in key order and have valid checksums. */
 #include "storage/kv/record.h"
 #include "storage/kv/store_private.h"
 
-/* A larger record may be on overflow pages, and checking it could cost many disk reads. */
+/* Larger neighbors are not verified: they may be on overflow pages, which cost many disk reads. */
 #define INLINE_BYTES 2000U
 
 enum status lookup_check_neighbor(struct store *store, struct slice key, struct slice bytes)
@@ -19,7 +19,8 @@ enum status lookup_check_neighbor(struct store *store, struct slice key, struct 
                : STATUS_OK;
 }
 
-/* @side: -1 if the record must be below @wanted, 1 if above. Returns LMDB's result. */
+/* Verify a neighbor of the missing key @wanted. @side is -1 if it must sort before @wanted, and 1
+ * if after. Returns an LMDB error code. */
 static int check_side(struct store *store, struct slice wanted, MDB_val key, MDB_val value,
                       int side)
 {
@@ -35,7 +36,8 @@ static int check_side(struct store *store, struct slice wanted, MDB_val key, MDB
     return 0;
 }
 
-/* Find the first record at or after @wanted. If it is not equal, the cursor is left before it. */
+/* Find the first record at or after @wanted. If that is not an exact match, the cursor is left on
+ * the preceding record, if there is one, and *@has_moved is set. */
 static int search(struct store *store, MDB_cursor *cursor, struct slice wanted, MDB_val *key,
                   MDB_val *value, bool *has_moved)
 {
@@ -59,7 +61,7 @@ static int search(struct store *store, MDB_cursor *cursor, struct slice wanted, 
     if (rv == 0) {
         rv = check_side(store, wanted, before_key, before_value, -1);
     } else if (rv == MDB_NOTFOUND) {
-        *has_moved = false; /* It is still at the first record. */
+        *has_moved = false; /* No predecessor: the cursor stays on the first record. */
         rv = 0;
     }
     return rv != 0 ? rv : found;

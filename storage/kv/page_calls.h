@@ -1,5 +1,6 @@
-/* Marks the calls in which LMDB trusts what its pages say. A damaged page can crash any of them,
- * and a signal handler must tell that from a bug elsewhere (store_is_following_pages()). */
+/* Sets a thread-local flag during the LMDB calls that trust page contents. A damaged page can crash
+ * any of them, and the signal handler must distinguish that from a bug elsewhere
+ * (store_is_following_pages()). */
 #ifndef HOLDFAST_STORAGE_PAGE_CALLS_H
 #define HOLDFAST_STORAGE_PAGE_CALLS_H
 

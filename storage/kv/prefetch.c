@@ -1,5 +1,5 @@
-/* The system calls in this file are advice. If one fails, reads are slower but return the same
- * bytes, so their results are ignored. */
+/* The system calls in this file are only advisory. If one fails, reads are slower but return the
+ * same bytes, so errors are ignored. */
 #include "storage/kv/prefetch.h"
 
 #include <string.h>
@@ -7,12 +7,13 @@
 
 #include "storage/kv/store_private.h"
 
-#define MIN_CREDIT    8u  /* A shorter run is not prefetched. */
-#define MAX_GAP_PAGES 64u /* An access farther from a run starts a new one. */
-/* A cloud disk transfers about ten pages in the time of one operation. A run that uses less than a
- * fifth of its pages gains too little to justify the cache that it takes. */
+#define MIN_CREDIT    8u  /* A run with less credit is not prefetched. */
+#define MAX_GAP_PAGES 64u /* An access farther from every run starts a new run. */
+/* A run loses one credit per this many skipped pages. A cloud disk transfers about ten pages in the
+ * time of one I/O operation, so a run that uses less than a fifth of its pages gains too little to
+ * justify the cache space. */
 #define SKIPS_PER_CREDIT 4u
-/* Linux truncates a request to the device's read-ahead size, and this is its default. */
+/* Linux truncates a prefetch request to the device's read-ahead size, which defaults to this. */
 #define REQUEST_BYTES (128u << 10)
 
 static size_t smaller(size_t a, size_t b)
@@ -20,7 +21,7 @@ static size_t smaller(size_t a, size_t b)
     return a < b ? a : b;
 }
 
-/* --- Reading ahead --- */
+/* --- Prefetching --- */
 
 static void request(const struct read_ahead *file, size_t first_page, size_t end_page)
 {
@@ -31,13 +32,14 @@ static void request(const struct read_ahead *file, size_t first_page, size_t end
     }
 }
 
-/* A run also covers the pages just behind it, because a leaf precedes its overflow pages. */
+/* True if @page belongs to @run. Pages shortly before the run's position count too, because a leaf
+ * precedes its overflow pages. */
 static bool is_near(const struct prefetch_run *run, size_t page)
 {
     return run->next != 0 && page + MAX_GAP_PAGES >= run->next && page <= run->next + MAX_GAP_PAGES;
 }
 
-/* Move the run of @page to the front. A new run replaces the least recently used one. */
+/* Return the run of @page, moved to the front. A new run replaces the least recently used one. */
 static struct prefetch_run *find_run(struct prefetch *prefetch, size_t page)
 {
     struct prefetch_run *runs = prefetch->runs;
@@ -53,7 +55,7 @@ static struct prefetch_run *find_run(struct prefetch *prefetch, size_t page)
     return runs;
 }
 
-/* The pages from @first to before @end continue @run. */
+/* Extend @run with an access to the pages [@first, @end), and prefetch according to its credit. */
 static void extend(struct prefetch_run *run, const struct read_ahead *file, size_t first,
                    size_t end)
 {
@@ -62,7 +64,7 @@ static void extend(struct prefetch_run *run, const struct read_ahead *file, size
     size_t ahead = credit >= MIN_CREDIT ? credit : 0;
     size_t from = run->requested > first ? run->requested : first;
 
-    /* A single page is left to its fault. */
+    /* Do not request a single page: the page fault will read it. */
     if (from < end + ahead && end + ahead > first + 1) {
         size_t least = smaller(ahead, REQUEST_BYTES / file->page_bytes);
 
@@ -105,7 +107,7 @@ void prefetch_bytes(const struct store *store, struct slice bytes)
     }
 }
 
-/* --- Dropping --- */
+/* --- Dropping pages from the cache --- */
 
 /* The lowest run that has unused prefetched pages at or after @page; NULL if there is none. */
 static const struct prefetch_run *next_window(const struct prefetch *prefetch, size_t page)

@@ -1,25 +1,25 @@
-/* Read-ahead for walks over a state file whose kernel read-ahead is off (read_ahead.h).
+/* Prefetching for scans of a state file whose kernel read-ahead is disabled (read_ahead.h).
  *
  * A *run* is a series of accesses at ascending, nearby offsets, as in a restored file, or in the
  * pages that one flush added. The file is prefetched ahead of a run by about as much as the run has
- * used. So short reads and scattered pages prefetch nothing, and waste is proportional to the
+ * read. So short reads and scattered pages prefetch nothing, and waste is proportional to the
  * useful work. Several runs are tracked, because an export alternates between indexes, sessions and
  * events.
  *
- * Each transaction object has its own struct prefetch, and keeps it when it is renewed: a walk may
- * consist of many cursors and short transactions. All zeros is the initial state. */
+ * Each transaction object has its own struct prefetch and keeps it when renewed, because a scan may
+ * span many cursors and short transactions. Initialize by zeroing. */
 #ifndef HOLDFAST_STORAGE_PREFETCH_H
 #define HOLDFAST_STORAGE_PREFETCH_H
 
 #include "base/core/slice.h"
 
 #define PREFETCH_RUNS         16u
-#define PREFETCH_WINDOW_BYTES (2u << 20) /* The farthest that a run is prefetched. */
-#define PREFETCH_DROP_BYTES   (8u << 20) /* Of records, between two drops of the cache. */
+#define PREFETCH_WINDOW_BYTES (2u << 20) /* Maximum prefetch distance ahead of a run. */
+#define PREFETCH_DROP_BYTES   (8u << 20) /* Record bytes scanned between two cache drops. */
 
 struct store;
 
-/* In pages. */
+/* One run of accesses. All fields are in pages. */
 struct prefetch_run {
     size_t next;      /* The page after the last one that was used. */
     size_t requested; /* The page after the last one that was prefetched. */
@@ -29,19 +29,18 @@ struct prefetch_run {
 struct prefetch {
     /* Private. */
     struct prefetch_run runs[PREFETCH_RUNS]; /* The most recently used comes first. */
-    size_t walked_bytes;                     /* Since the last drop. */
+    size_t walked_bytes;                     /* Record bytes scanned since the last drop. */
 };
 
-/* All of @bytes is about to be read. Does nothing if they are outside the file of @store, or if the
- * file fits in memory. */
+/* Report that @bytes is about to be read in full, and prefetch accordingly. Does nothing if @bytes
+ * is outside @store's file, or if kernel read-ahead is enabled. */
 void prefetch_access(struct prefetch *prefetch, const struct store *store, struct slice bytes);
 
-/* As prefetch_access(), but only for @bytes themselves, and also for a single page. */
+/* Like prefetch_access(), but prefetch exactly the pages of @bytes, even a single one. */
 void prefetch_bytes(const struct store *store, struct slice bytes);
 
-/* A walk has passed @size_bytes of records. After each PREFETCH_DROP_BYTES, drop all cached pages
- * of
- * @store except those prefetched for the walk. */
+/* Report that a scan has read @size_bytes of records. Every PREFETCH_DROP_BYTES, drop all of the
+ * store's cached pages, except those prefetched for the scan. */
 void prefetch_drop_behind(struct prefetch *prefetch, const struct store *store, size_t size_bytes);
 
 #endif

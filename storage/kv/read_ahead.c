@@ -19,14 +19,14 @@ struct read_ahead read_ahead_of(const void *place)
         void *begin;
         void *end;
 
-        /* The rest of a long line does not begin like this. */
+        /* If fgets() splits a long line, the remainder does not match this pattern. */
         if (sscanf(line, "%p-%p ", &begin, &end) == 2 && place >= begin && place < end) {
             found.map = begin;
             found.size = (size_t)((char *)end - (char *)begin);
         }
     }
     if (maps != NULL) {
-        (void)fclose(maps); /* It was only read. */
+        (void)fclose(maps); /* The file was only read. */
     }
     return found;
 }
@@ -48,12 +48,12 @@ static bool advise(struct read_ahead *read_ahead, bool is_off)
 
 void read_ahead_disable(struct read_ahead *read_ahead)
 {
-    (void)advise(read_ahead, true); /* It logs a failure. */
+    (void)advise(read_ahead, true); /* advise() logs any failure. */
 }
 
 void read_ahead_adjust(struct read_ahead *read_ahead, uint64_t file_bytes, uint64_t memory_bytes)
 {
-    /* The rest is for other files and the process itself. */
+    /* Leave a third of the memory for other files and the process itself. */
     bool is_off = memory_bytes != 0 && file_bytes > memory_bytes / 3 * 2;
 
     if (!advise(read_ahead, is_off)) {

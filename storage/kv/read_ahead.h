@@ -1,8 +1,7 @@
-/* Whether the system reads more of a mapped file than is asked for.
+/* Turns the kernel's read-ahead for a mapped file on or off.
  *
- * It reads 128 KiB around each page that is not in memory. That is good for a file that fits into
- * memory: it is there soon. Of one that does not fit, each read of a record would drive out 31
- * pages that others may need. */
+ * On a page fault, the kernel reads the surrounding 128 KiB. That quickly loads a file that fits in
+ * memory. For a larger file, each record read would evict 31 pages that may still be needed. */
 #ifndef HOLDFAST_STORAGE_READ_AHEAD_H
 #define HOLDFAST_STORAGE_READ_AHEAD_H
 
@@ -12,19 +11,20 @@
 #include <stdint.h>
 
 struct read_ahead {
-    void *map; /* NULL: the system does not say where it is, and goes on as it does. */
+    void *map; /* NULL if the mapping was not found; read-ahead is then left unchanged. */
     size_t size;
-    size_t page_bytes;  /* Of the running kernel. */
-    atomic_bool is_off; /* Any thread may read it. */
+    size_t page_bytes;  /* The running kernel's page size. */
+    atomic_bool is_off; /* May be read from any thread. */
 };
 
-/* @place is any one within the map. */
+/* Find the mapping that contains the address @place. */
 struct read_ahead read_ahead_of(const void *place);
 
-/* The file has @file_bytes, and there are @memory_bytes (0: not known). */
+/* Disable read-ahead if a file of @file_bytes may not fit in @memory_bytes (0 if unknown), and
+ * enable it otherwise. */
 void read_ahead_adjust(struct read_ahead *read_ahead, uint64_t file_bytes, uint64_t memory_bytes);
 
-/* Turn it off, whatever the size of the file. */
+/* Disable read-ahead regardless of the file's size. */
 void read_ahead_disable(struct read_ahead *read_ahead);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include "base/core/wire.h"
 
-/* An enum of these rows is read and written as this. */
+/* Enum fields are accessed as unsigned. This enum only serves to check that the sizes match. */
 enum any_enum { ANY_ENUM };
 _Static_assert(sizeof(enum any_enum) == sizeof(unsigned), "an enum is as large as an unsigned");
 
@@ -21,7 +21,7 @@ static bool is_zero(const struct row_field *field, const void *place)
     return false;
 }
 
-/* The first version that has all fields of @row which are not 0 or empty. */
+/* The lowest version that includes every nonzero, nonempty field of @row. */
 static unsigned version_for(const struct row_format *format, const uint8_t *row)
 {
     const struct row_field *field = &format->fields[format->n_fields - 1];
@@ -60,7 +60,8 @@ void row_encode(const struct row_format *format, const void *row, struct buffer 
     }
 }
 
-/* Only values that are known: each row has one encoding. */
+/* Read a byte that must be below @count. Rejecting other values keeps each row's encoding
+ * unique. */
 static uint8_t get_below(struct wire_reader *reader, uint8_t count)
 {
     uint8_t value = wire_get_u8(reader);
@@ -93,10 +94,10 @@ static void get_field(const struct row_field *field, struct wire_reader *reader,
 enum status row_decode(const struct row_format *format, struct slice bytes, void *row)
 {
     struct wire_reader reader = wire_reader_of(bytes);
-    struct wire_reader zeros = {.failed = true}; /* All that is read from it is 0 or empty. */
+    struct wire_reader zeros = {.failed = true}; /* Yields 0 or empty for every field. */
     uint8_t version = wire_get_u8(&reader);
 
-    if (version == 0) { /* Or there is none. */
+    if (version == 0) { /* Also the case if @bytes is empty. */
         return STATUS_CORRUPT;
     }
     if (version > format->fields[format->n_fields - 1].since) {

@@ -1,17 +1,17 @@
-/* How a record of the state becomes bytes: a table of its fields, in the order in which they are
- * written. Most are rows that programs see (rows.h).
+/* Table-driven encoding of state records, most of which are the rows in rows.h. A table lists a
+ * record's fields in the order in which they are written:
  *
  *   u8 version, the fields: text as u32 length and bytes, a number as u64, a bool or enum as u8
  *
- * To add a field, put it at the end of the table with ROW_FIELD_SINCE() and the next version.
- * Fields never change or go.
+ * To add a field, append it to the table with ROW_FIELD_SINCE() and the next version. Fields are
+ * never changed or removed.
  *
- * A row is written in the first version that has all of its fields that are not 0, false or empty,
- * and what a version does not have is read as that. So rows stay as they are, to the byte, until a
- * later field is used: while a cluster is upgraded, old and new programs have the same state, as
- * long as only commands of a later feature level (feature.h) set the field.
+ * A row is written in the lowest version that includes all its fields that are not 0, false or
+ * empty. Fields that a version lacks are decoded as 0, false or empty. So a row's bytes do not
+ * change until a newer field is used. During a rolling upgrade, old and new nodes therefore have
+ * the same state, provided that only commands of a later feature level (feature.h) set the field.
  *
- * Pure, any thread. */
+ * Pure functions, callable from any thread. */
 #ifndef HOLDFAST_STORAGE_ROW_FORMAT_H
 #define HOLDFAST_STORAGE_ROW_FORMAT_H
 
@@ -23,10 +23,10 @@
 enum row_field_type { ROW_FIELD_TEXT, ROW_FIELD_NUMBER, ROW_FIELD_BOOL, ROW_FIELD_ENUM };
 
 struct row_field {
-    uint16_t offset; /* In the struct. */
+    uint16_t offset; /* Offset in the row's struct. */
     uint8_t type;    /* enum row_field_type */
-    uint8_t since;   /* The version that brought it. */
-    uint8_t count;   /* Of an enum: how many values it has, from 0 on. */
+    uint8_t since;   /* The version that introduced the field. */
+    uint8_t count;   /* For an enum, the number of values, which start at 0. */
 };
 
 struct row_format {
@@ -57,10 +57,11 @@ struct row_format {
 /* Append the encoded @row. */
 void row_encode(const struct row_format *format, const void *row, struct buffer *buffer);
 
-/* STATUS_CORRUPT, STATUS_UNSUPPORTED: a later version; @row then holds nothing of use. */
+/* Returns STATUS_CORRUPT for malformed bytes, or STATUS_UNSUPPORTED for a newer version. In both
+ * cases, the contents of @row are undefined. */
 MUST_USE enum status row_decode(const struct row_format *format, struct slice bytes, void *row);
 
-/* The two functions that ROW_CODEC() of rows.h declares, for the fields name##_fields. */
+/* Define the two functions that ROW_CODEC() in rows.h declares, using the table name##_fields. */
 #define DEFINE_ROW_CODEC(name)                                                                     \
     static const struct row_format name##_format = ROW_FORMAT(name##_fields);                      \
                                                                                                    \

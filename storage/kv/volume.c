@@ -6,11 +6,11 @@
 
 #include "base/os/log.h"
 
-/* LMDB's documentation (lmdb.h, "Caveats"): no databases on remote file systems, not even for
- * processes of one host. FUSE says nothing about what is behind it. */
+/* LMDB must not be used on remote file systems, even from a single host (lmdb.h, "Caveats"). FUSE
+ * is not listed, because its type does not reveal the underlying storage. */
 const char *volume_network_name(long type)
 {
-    switch ((unsigned long)type & 0xffffffff) { /* Some are sign-extended. */
+    switch ((unsigned long)type & 0xffffffff) { /* Some magic numbers are sign-extended. */
     case NFS_SUPER_MAGIC:
         return "NFS";
     case SMB_SUPER_MAGIC:

@@ -1,12 +1,12 @@
-/* The file system that a state lies on. Any thread that may wait for a disk. */
+/* Checks the type of the file system that holds the state. May block on disk I/O. */
 #ifndef HOLDFAST_STORAGE_VOLUME_H
 #define HOLDFAST_STORAGE_VOLUME_H
 
-/* "NFS" and the like for file systems over a network, on which LMDB's files can be damaged; NULL
- * for all others. @type is statfs()'s f_type. */
+/* Return a name such as "NFS" if @type, the f_type from statfs(), is a network file system, on
+ * which LMDB's files can be corrupted. Otherwise return NULL. */
 const char *volume_network_name(long type);
 
-/* Log a warning if @directory is on such a one. */
+/* Log a warning if @directory is on a network file system. */
 void volume_warn(const char *directory);
 
 #endif
