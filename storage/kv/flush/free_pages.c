@@ -1,7 +1,7 @@
-/* The pages that flushes have freed.
+/* Drops the pages that a flush has freed from the page cache.
  *
- * LMDB lists them in its tree 0, as `mdb_stat -f` reads it: the key is the id of a transaction, and
- * the value is a count followed by that many page numbers, in descending order. */
+ * LMDB lists free pages in its tree 0, which `mdb_stat -f` also reads: the key is a transaction id,
+ * and the value is a count followed by that many page numbers, in descending order. */
 #include <string.h>
 
 #include "storage/kv/store_private.h"
@@ -16,12 +16,12 @@ static size_t number_at(MDB_val list, size_t i)
     return number;
 }
 
-/* Gives LMDB's result. */
+/* Drop the pages in @list from the page cache. Returns an LMDB error code. */
 static int drop_list(const struct store *store, MDB_val list)
 {
     const size_t page_bytes = store->page_bytes;
     const size_t n_words = list.mv_size / sizeof(size_t);
-    size_t end = 0; /* Of the current run of adjacent pages; 0: there is none. */
+    size_t end = 0; /* Exclusive end of the current run of adjacent pages; 0 between runs. */
 
     if (n_words == 0 || number_at(list, 0) >= n_words) {
         return MDB_CORRUPTED;
@@ -43,7 +43,7 @@ static int drop_list(const struct store *store, MDB_val list)
 
 int free_pages_drop(struct store *store, size_t txnid)
 {
-    MDB_txn *mdb = store->scrub.mdb; /* No scrub runs during a flush. */
+    MDB_txn *mdb = store->scrub.mdb; /* Free to use: no scrub runs during a flush. */
     MDB_val key = {.mv_size = sizeof txnid, .mv_data = &txnid};
     MDB_cursor *cursor;
     MDB_val list;

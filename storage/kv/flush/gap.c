@@ -2,10 +2,11 @@
 
 #include "storage/kv/store_private.h"
 
-/* New records that are worth it; and how often somebody looks whether there are so many. */
+/* A gap is opened only if at least this many new records will go into it. This is also the number
+ * of writes between two checks for a gap. */
 #define GAP_RUN 16u
 
-/* What LMDB adds to a key and its value on a page, at most. */
+/* Upper bound of LMDB's per-record overhead on a page. */
 #define NODE_BYTES 11u
 
 static bool is_worth_it(struct memtable_node *node, struct slice next)
@@ -24,8 +25,8 @@ static void keep(struct gap *gap, MDB_val key, MDB_val value)
     buffer_append_slice(&gap->bytes, slice_of_val(value));
 }
 
-/* Take away the record at @cursor and those behind it, until they fill a page of their own. One
- * that is larger has pages for itself, and stays. */
+/* Move the record at @cursor and its successors into @gap, until they would fill a page. Stop at a
+ * value of a page or more: it has its own overflow pages and stays in place. */
 static int take(struct gap *gap, MDB_cursor *cursor, size_t page_bytes, MDB_val key, MDB_val value)
 {
     size_t taken = 0;
@@ -53,7 +54,7 @@ int gap_open(struct gap *gap, MDB_cursor *cursor, struct memtable_node *node)
     gap->written = 0;
     rv = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);
     if (rv == MDB_NOTFOUND) {
-        return 0; /* What comes last is well packed. */
+        return 0; /* LMDB already fills pages when appending at the end of the tree. */
     }
     if (rv != 0 || !is_worth_it(node, slice_of_val(key))) {
         return rv;

@@ -1,10 +1,9 @@
-/* How a flush fills LMDB's pages.
+/* Keeps LMDB's pages full when a flush inserts a run of keys in the middle of the tree.
  *
- * LMDB fills a page to its end before it begins the next one if each new record comes behind all
- * that are on the page. Where many new ones come in order, but in front of a record that is there
- * already, that one stays last, and each page is left a third empty. So a flush takes such a record
- * away, with all that may share its page, writes the new ones into the gap, and puts back what it
- * took. One LMDB transaction sees all of that or nothing. */
+ * LMDB fills a page completely only if each new record sorts after all others on that page. If an
+ * ascending run is inserted before an existing record, that record stays last, and each page is
+ * left a third empty. So a flush temporarily removes that record and those that may share its page,
+ * writes the run into the gap, and reinserts them. All of this happens in one LMDB transaction. */
 #ifndef HOLDFAST_STORAGE_GAP_H
 #define HOLDFAST_STORAGE_GAP_H
 
@@ -13,28 +12,27 @@
 #include "base/core/buffer.h"
 #include "storage/kv/memtable.h"
 
-#define GAP_RECORDS 128u /* That are taken away at most. */
+#define GAP_RECORDS 128u /* Maximum number of records removed at a time. */
 
-/* Zeroed: nothing is taken away. */
+/* The records that are temporarily removed. A zeroed struct is empty. */
 struct gap {
     unsigned n;
     struct gap_record {
         size_t key_size;
         size_t value_size;
     } records[GAP_RECORDS];
-    struct buffer bytes; /* Their keys and values, one after the other. */
-    unsigned written;    /* Since somebody looked for a gap. */
+    struct buffer bytes; /* The records' keys and values, concatenated. */
+    unsigned written;    /* Records written since the last check for a gap. */
 };
 
-/* @cursor has just put the record of @node. Takes away what is behind it if many more of the
- * memtable come first. Gives LMDB's result. */
+/* Call after writing @node's record through @cursor. Removes the records after it if many more
+ * memtable records sort before them. Returns an LMDB error code. */
 int gap_open(struct gap *gap, MDB_cursor *cursor, struct memtable_node *node);
 
-/* Put back what was taken away if it does not come behind @key, which is written next; without
- * data, in any case. Moves @cursor. Gives LMDB's result. */
+/* Reinsert the removed records unless all sort after @key, the next key to write. If @key.data is
+ * NULL, always reinsert. Moves @cursor. Returns an LMDB error code. */
 int gap_close(struct gap *gap, MDB_cursor *cursor, struct slice key);
 
-/* Release the memory. */
 void gap_free(struct gap *gap);
 
 #endif

@@ -1,4 +1,4 @@
-/* With these, the C library's headers would rename pwrite to pwrite64. Both are defined here. */
+/* These macros would make libc's headers rename pwrite to pwrite64, but this file defines both. */
 #undef _FILE_OFFSET_BITS
 #undef _TIME_BITS
 
@@ -15,17 +15,18 @@
 #include "base/os/files.h"
 #include "base/os/interposed.h"
 
-/* At most 130 MB/s. A piece takes about as long as a write to the log may wait unnoticed. */
+/* A chunk of 256 KiB and then a 2 ms sleep limit writes to 130 MB/s. A chunk is small enough not to
+ * delay a Raft log write noticeably. */
 #define PIECE_BYTES (256u << 10)
 #define REST_NS     2000000
-/* Without rests, and enough to keep a disk busy. */
+/* Chunk size for urgent flushes, which do not sleep. Large enough to keep a disk busy. */
 #define URGENT_PIECE_BYTES (1u << 20)
 
 typedef ssize_t pwrite_fn(int fd, const void *bytes, size_t size, off_t offset);
 typedef ssize_t writev_fn(int fd, const struct iovec *pieces, int n);
 
-static _Thread_local const atomic_bool *urgent; /* NULL: this thread is not paced. */
-static _Thread_local size_t n_written;          /* Of the current piece. */
+static _Thread_local const atomic_bool *urgent; /* NULL if this thread is not paced. */
+static _Thread_local size_t n_written;          /* Bytes in the current chunk so far. */
 
 void paced_writes_begin(const atomic_bool *is_urgent)
 {
@@ -38,7 +39,8 @@ void paced_writes_end(void)
     urgent = NULL;
 }
 
-/* Gives what the write is to return: it fails if the disk has failed with an earlier piece. */
+/* After each full chunk, start its writeback and, unless urgent, sleep. Returns @written, or -1 if
+ * writeback fails, which may be due to an earlier chunk. */
 static ssize_t pace(int fd, ssize_t written)
 {
     static const struct timespec rest = {.tv_nsec = REST_NS};
@@ -55,12 +57,12 @@ static ssize_t pace(int fd, ssize_t written)
         return -1;
     }
     if (!atomic_load(urgent)) {
-        (void)nanosleep(&rest, NULL); /* A shorter one does no harm. */
+        (void)nanosleep(&rest, NULL); /* An interrupted sleep is harmless. */
     }
     return written;
 }
 
-/* Weak, as tests define their own ones, which make writes fail. */
+/* These symbols are weak, so that tests can override them to inject write errors. */
 __attribute__((weak)) ssize_t pwrite(int fd, const void *bytes, size_t size, off_t offset)
 {
     static interposed_fn *_Atomic found;
@@ -70,7 +72,7 @@ __attribute__((weak)) ssize_t pwrite(int fd, const void *bytes, size_t size, off
 }
 
 #ifdef __GLIBC__
-/* What an LMDB calls that was compiled with _FILE_OFFSET_BITS=64. */
+/* LMDB calls this variant if it was compiled with _FILE_OFFSET_BITS=64. */
 __attribute__((weak)) ssize_t pwrite64(int fd, const void *bytes, size_t size, off64_t offset)
 {
     static interposed_fn *_Atomic found;

@@ -1,18 +1,18 @@
-/* Slows down what a thread writes to a file, so that other writes need not wait behind it.
+/* Rate-limits a thread's file writes, so that other writes do not queue behind them.
  *
- * At the end of a transaction LMDB writes all of its pages, up to some hundred megabytes, and then
- * waits for the disk. Until the disk has them, each small write to the log would take up to a tenth
- * of a second. So the disk begins at once, with a piece at a time, and rests after each.
+ * On commit, LMDB writes all dirty pages, up to several hundred megabytes, and then syncs. Until
+ * the sync ends, each small Raft log write would take up to 100 ms. So this module starts writeback
+ * immediately, one chunk at a time, and sleeps after each chunk.
  *
- * LMDB has no setting for it. So this module defines pwrite() and writev() in the program, which
- * the dynamic linker prefers to the C library's: they call those, and rest if they have to. */
+ * LMDB has no such option, so this module interposes pwrite() and writev(): the dynamic linker
+ * prefers its definitions, which call the C library's and then sleep if necessary. */
 #ifndef HOLDFAST_STORAGE_PACED_WRITES_H
 #define HOLDFAST_STORAGE_PACED_WRITES_H
 
 #include <stdatomic.h>
 
-/* What the calling thread writes is paced from now on. While @is_urgent, which is borrowed, pieces
- * are larger and follow each other without a rest. */
+/* Start or stop pacing the calling thread's writes. While *@is_urgent is true, chunks are larger
+ * and there is no sleep between them. @is_urgent is borrowed until paced_writes_end(). */
 void paced_writes_begin(const atomic_bool *is_urgent);
 void paced_writes_end(void);
 

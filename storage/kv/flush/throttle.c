@@ -1,12 +1,12 @@
 #include "storage/kv/flush/throttle.h"
 
-#define LEAST_ROOM 0.01 /* The last of it is not shared out more finely. */
-/* Whoever waits for execution is to notice as little as possible. */
+#define LEAST_ROOM 0.01 /* Lower bound for the memtable's free fraction, which is a divisor. */
+/* Cap on a single delay, to limit the latency that waiting clients see. */
 #define LONGEST_REST_NS 100e6
 
 #define LEAST_DELAY_MS 8000U
 #define MOST_DELAY_MS  60000U
-#define MS_PER_PAGE    4U /* 250 requests per second are a small part of any disk. */
+#define MS_PER_PAGE    4U /* 250 writes per second are a light load for any disk. */
 
 uint64_t throttle_flush_delay_ms(uint64_t pages)
 {
@@ -20,13 +20,13 @@ uint64_t throttle_flush_delay_ms(uint64_t pages)
 
 uint64_t throttle_checkpoint_delay_ms(uint64_t pages)
 {
-    return pages < LEAST_DELAY_MS ? pages : LEAST_DELAY_MS; /* A millisecond for each. */
+    return pages < LEAST_DELAY_MS ? pages : LEAST_DELAY_MS; /* 1 ms per page. */
 }
 
 uint64_t throttle_rest_ns(double added, double used, uint64_t took_ns, uint64_t flush_ns,
                           uint64_t expected_ns)
 {
-    /* If it takes longer than the one before, nobody knows how long: half as long again, say. */
+    /* If this flush outlasts the estimate, assume that it needs another 50% of its time so far. */
     double left_ns = (double)flush_ns / 2;
     double planned_ns = (double)expected_ns / THROTTLE_AIM;
     double room = used < 1 - LEAST_ROOM ? 1 - used : LEAST_ROOM;

@@ -1,35 +1,34 @@
-/* When a flush begins, and how execution slows down before it has to stop.
+/* Decides when a flush starts, and slows execution down so that it does not have to stall.
  *
- * What is executed while a flush runs goes into a memtable with limited room. If that were full
- * before the flush ends, execution would stop, on a slow disk for seconds, and clients would get no
- * answers. So once it is half full, each entry is delayed so that the remaining space lasts until
- * the flush ends, as estimated from the previous flush. Some space is reserved for a flush that
+ * Entries executed during a flush go into a memtable of limited size. If it filled up before the
+ * flush ends, execution would stall, for seconds on a slow disk, and clients would get no
+ * responses. So once it is half full, each entry is delayed so that the remaining space lasts until
+ * the flush ends, as estimated from the previous flush. Some space is reserved in case the flush
  * takes longer, because the last entries would otherwise get ever longer delays.
  *
- * Pure, any thread. */
+ * Pure functions, callable from any thread. */
 #ifndef HOLDFAST_STORAGE_THROTTLE_H
 #define HOLDFAST_STORAGE_THROTTLE_H
 
 #include <stdint.h>
 
-/* Of the room. Above, the flush is in a hurry, too. */
+/* Memtable fill level (0 to 1) above which execution is throttled and the flush becomes urgent. */
 #define THROTTLE_FROM 0.5
-/* Of the room. With so much the next flush is due; the rest is what is kept. */
+/* Memtable fill level at which the next flush is due. The remainder is the reserve. */
 #define THROTTLE_AIM 0.7
 
-/* How old the oldest unflushed change may become if its flush writes @pages. A small flush is
- * cheap, and keeps a start after a crash short. A large one waits, so that more records share its
- * pages.
- */
+/* Maximum age of the oldest unflushed change, if the flush would write @pages. A small flush is
+ * cheap and keeps crash recovery short. A large one is delayed, so that more records share its
+ * pages. */
 uint64_t throttle_flush_delay_ms(uint64_t pages);
 
-/* How long a log checkpoint may wait for a flush of @pages. Under load, the room fills meanwhile,
- * so the checkpoint needs no flush of its own. */
+/* How long a log checkpoint may wait for a flush of @pages. Under load, the memtable fills up
+ * during that time, so the checkpoint needs no extra flush. */
 uint64_t throttle_checkpoint_delay_ms(uint64_t pages);
 
-/* How long to rest after an entry that took @added of the room, of which @used is used (both from 0
- * to 1), and ended @took_ns after the rest before it. The flush has run for @flush_ns, and the one
- * before took @expected_ns. */
+/* How long to sleep after an entry that raised the memtable's fill level by @added to @used (both
+ * from 0 to 1). @took_ns is the time since the previous sleep ended. The current flush has run
+ * for @flush_ns, and the previous one took @expected_ns. */
 uint64_t throttle_rest_ns(double added, double used, uint64_t took_ns, uint64_t flush_ns,
                           uint64_t expected_ns);
 

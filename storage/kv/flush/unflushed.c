@@ -1,18 +1,18 @@
-/* How much a flush of the active memtable would write.
+/* Estimates how much a flush of the active memtable would write.
  *
- * LMDB keeps each page that a flush changes in memory, so their number must be limited. At first,
- * every key is assumed to have a page to itself. That is several times too much for most loads, and
- * would make flushes small. A sample corrects the estimate: a flush changes as many leaves as there
- * are keys whose successor in the memtable belongs on another leaf. */
+ * LMDB keeps every page that a flush changes in memory, so their number must be limited. The first
+ * estimate assumes one page per key. For most workloads that is several times too high, and would
+ * make flushes too small. Sampling corrects it: the number of changed leaves equals the number of
+ * keys whose successor in the memtable belongs on another leaf. */
 #include "base/core/check.h"
 #include "storage/kv/store_private.h"
 
-/* Records whose keys come in a row share pages. */
+/* Consecutive keys are assumed to share pages, this many per page. */
 #define SUCCESSORS_PER_PAGE 8U
 
 #define SAMPLE_SIZE 256U
 
-/* Without looking at LMDB. The writer only. */
+/* A pessimistic page estimate that does not read LMDB. Writer thread only. */
 static size_t most_pages(const struct memtable *table)
 {
     const size_t successors = memtable_successors(table);
@@ -39,8 +39,8 @@ void store_unflushed(struct store *store, struct store_unflushed *unflushed)
     }
 }
 
-/* Identify the leaf on which the key of @node is or would be; 0 after the last record. Gives LMDB's
- * result. */
+/* Set *@leaf to the page that holds or would hold @node's key; 0 if the key sorts after the last
+ * record. Returns an LMDB error code. */
 static int find_leaf(const struct store *store, MDB_cursor *cursor, struct memtable_node *node,
                      uintptr_t *leaf)
 {
@@ -53,7 +53,8 @@ static int find_leaf(const struct store *store, MDB_cursor *cursor, struct memta
     return rv == MDB_NOTFOUND ? 0 : rv;
 }
 
-/* Count the sampled keys that are the last of the memtable on their leaf. Gives LMDB's result. */
+/* Sample memtable keys, and count those whose successor belongs on another leaf or does not exist.
+ * Returns an LMDB error code. */
 static int count_last_keys(const struct store *store, MDB_cursor *cursor, size_t *n_last)
 {
     int rv = 0;
@@ -72,10 +73,12 @@ static int count_last_keys(const struct store *store, MDB_cursor *cursor, size_t
     return rv;
 }
 
-/* Each key since the last sample may have a page to itself. */
+/* True if enough keys were added since the last sample, and the estimate could exceed @least_pages
+ * if each of them has its own page. */
 static bool is_sample_due(const struct store *store, size_t least_pages)
 {
-    const struct memtable *table = store->layers.active; /* Only this thread replaces it. */
+    /* No lock is needed: only this thread replaces the active memtable. */
+    const struct memtable *table = store->layers.active;
     const struct page_sample *sample = &store->sample;
     const size_t n_new = memtable_keys(table) - sample->keys;
 
