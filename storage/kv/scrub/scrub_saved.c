@@ -1,8 +1,8 @@
-/* An unfinished scrub is saved in the tree "local", because a round can take days.
+/* Persists the progress of an unfinished scrub in the "local" tree, because a scrub can take days.
  *
- * The saved sum is correct only for the records that the file had when it was saved. Older versions
- * change records and ignore the saved scrub, so it includes the state hash, and is used only if the
- * file still has that hash. */
+ * The saved partial hash is valid only for the records that the file had at that time. Older
+ * releases modify records without updating it. So the saved record includes the state hash, and is
+ * used only if the file still has that hash. */
 #include <string.h>
 
 #include "base/os/log.h"
@@ -47,7 +47,7 @@ int scrub_save(struct store *store, MDB_txn *mdb, const struct state *state)
     return rv == MDB_NOTFOUND ? 0 : rv;
 }
 
-/* Without a usable record, the next scrub starts at the beginning. */
+/* Restore the saved progress. If @record is invalid or stale, the next scrub starts over. */
 static void resume(struct scrub *scrub, const struct state *state, struct slice record)
 {
     struct saved_scrub saved;
@@ -103,7 +103,7 @@ enum status scrub_open(struct store *store, struct error *error)
     return STATUS_OK;
 }
 
-/* A node without writes never flushes. */
+/* Save the progress in a separate transaction, because a node without writes never flushes. */
 static int save_without_flush(struct store *store)
 {
     struct state state;

@@ -1,11 +1,11 @@
-/* When the steps of a scrub run. */
+/* Schedules and paces the steps of a scrub. */
 #include "storage/kv/scrub/scrub.h"
 
 #include "base/os/usage.h"
 #include "storage/kv/store_private.h"
 
 #define SECOND_NS 1000000000ull
-/* A turn of work, and the rest after it. */
+/* A scrub alternates between working for WORK_NS and pausing for REST_NS. */
 #define WORK_NS 5000000ull
 #define REST_NS 45000000ull
 
@@ -59,7 +59,7 @@ enum status scrub_turn(struct scrub_schedule *schedule, struct store *store,
         schedule->begun_ns = now_ns;
         schedule->rest_ns = now_ns + WORK_NS;
     } else if (now_ns >= schedule->rest_ns + REST_NS) {
-        schedule->rest_ns = now_ns + WORK_NS; /* It has rested. */
+        schedule->rest_ns = now_ns + WORK_NS; /* The pause is over: start a new work period. */
     }
     faults = usage_thread_major_faults();
     status = scrub_step(store, &progress, error);
