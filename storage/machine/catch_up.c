@@ -8,24 +8,25 @@
 #include "base/core/memory.h"
 #include "base/os/clock.h"
 
-/* An applier that has failed gives no work back, so the waiting thread asks it this often. */
+/* A failed applier never completes its work, so the waiter polls for failure at this interval. */
 #define POLL_MS 100u
 
 struct catch_up {
     struct applier *applier;
-    pthread_mutex_t mutex; /* Guards what follows. */
+    pthread_mutex_t mutex; /* Protects the fields below. */
     pthread_cond_t is_idle;
     size_t n_pending;
-    uint64_t differing_index; /* The first with another hash; 0: none. */
+    uint64_t differing_index; /* First index with a hash mismatch; 0 if none. */
 };
 
 struct work {
     struct applied applied;
     struct catch_up *catch_up;
-    uint64_t hash[2]; /* That the member had after this step. */
+    uint64_t hash[2]; /* The other member's state hash after this step. */
 };
 
-/* The state may have passed the step before, by entries of the log that were still queued. */
+/* True on a hash mismatch. The hashes are comparable only if the state is exactly at the step's
+ * index: log entries that were still queued may already have taken it further. */
 static bool differs(const struct work *work)
 {
     const struct applied *applied = &work->applied;
@@ -34,7 +35,7 @@ static bool differs(const struct work *work)
            (applied->state_hash[0] != work->hash[0] || applied->state_hash[1] != work->hash[1]);
 }
 
-/* The apply thread. */
+/* Runs on the apply thread. */
 static void on_done(struct applied *applied)
 {
     struct work *work = CONTAINER_OF(applied, struct work, applied);
@@ -76,7 +77,8 @@ static enum status wait_for_work(struct catch_up *catch_up, struct error *error)
 
     CHECK(pthread_mutex_lock(&catch_up->mutex) == 0);
     while (catch_up->n_pending > 0 && !applier_has_failed(catch_up->applier)) {
-        (void)clock_condition_wait_ms(&catch_up->is_idle, &catch_up->mutex, POLL_MS); /* Loops. */
+        /* The loop rechecks its condition, so a timeout needs no handling. */
+        (void)clock_condition_wait_ms(&catch_up->is_idle, &catch_up->mutex, POLL_MS);
     }
     n_pending = catch_up->n_pending;
     differing_index = catch_up->differing_index;

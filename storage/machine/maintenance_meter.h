@@ -1,5 +1,5 @@
-/* Measures what an entry contributes to maintenance, for the leader's pacing
- * (raft/protocols/maintenance_pace.h). It only observes execution. The apply thread. */
+/* Measures how much maintenance work a log entry creates and performs, so that the leader can pace
+ * maintenance (raft/protocols/maintenance_pace.h). Does not affect execution. Apply thread only. */
 #ifndef HOLDFAST_STORAGE_MAINTENANCE_METER_H
 #define HOLDFAST_STORAGE_MAINTENANCE_METER_H
 
@@ -12,14 +12,15 @@ struct command;
 struct store;
 
 struct maintenance_report {
-    /* Records that the entry added, less those that it removed. A step is credited with at least
-     * the budget that it used, because an erasure can advance without removing anything. */
+    /* Records added by the entry, minus those removed. A maintenance step counts as removing at
+     * least the budget that it used, because an erasure can make progress without removing
+     * anything. */
     int64_t growth;
-    bool has_step;    /* The following fields describe it. */
-    bool has_more;    /* Something is still due. */
-    uint32_t records; /* The part of its budget that it used. */
-    uint64_t cost_ns; /* Its execution, without the other commands of the entry. */
-    uint64_t faults;  /* Its waits for the disk. */
+    bool has_step;    /* The entry had a maintenance step, described by the fields below. */
+    bool has_more;    /* More maintenance is still due. */
+    uint32_t records; /* Budget used by the step. */
+    uint64_t cost_ns; /* Execution time of the step alone. */
+    uint64_t faults;  /* Major page faults during the step. */
 };
 
 struct maintenance_meter {
@@ -32,11 +33,11 @@ struct maintenance_meter {
     uint64_t faults_before;
 };
 
-/* An entry is about to be executed. The next calls fill @report, which is borrowed. */
+/* Call before executing an entry. The following calls fill in @report, which is borrowed. */
 void maintenance_meter_begin(struct maintenance_meter *meter, const struct store *store,
                              struct maintenance_report *report);
 
-/* Before and after each command of the entry. */
+/* Call these before and after each command of the entry, respectively. */
 void maintenance_meter_command(struct maintenance_meter *meter, const struct command *command);
 void maintenance_meter_result(struct maintenance_meter *meter, struct slice result);
 

@@ -1,4 +1,4 @@
-/* Finds the function that executes an operation. Only the apply thread. */
+/* Dispatches an operation to the function that executes it. Apply thread only. */
 #ifndef HOLDFAST_STORAGE_OPERATION_TABLE_H
 #define HOLDFAST_STORAGE_OPERATION_TABLE_H
 

@@ -11,7 +11,7 @@ static void offer(struct ranking *ranking, double score, struct slice ns, struct
 
     ranking->n_offered++;
     if (ns.size >= sizeof ranked.ns || agent_id.size > sizeof ranked.agent_id) {
-        return; /* No request can name it. */
+        return; /* Too long to be a valid name, so no request could refer to it. */
     }
     if (at < RANKING_PLACES) {
         ranking->n++;
@@ -28,7 +28,7 @@ static void offer(struct ranking *ranking, double score, struct slice ns, struct
     ranking->places[at] = ranked;
 }
 
-/* Of the fullest quota; negative if there is none. */
+/* The used fraction of the fullest quota, ignoring the write rate; negative if none is set. */
 static double used_part(const struct namespace_row *row, const struct namespace_counters *counters)
 {
     double fullest = -1;
@@ -114,7 +114,8 @@ enum status ranking_refresh(struct ranking *ranking, struct view *view, uint64_t
 
     ranking->n = 0;
     for (unsigned i = 0; i < n; i++) {
-        const struct ranked ranked = ranking->places[i]; /* The offer writes no later place. */
+        /* Rebuilding in place is safe: offer_again() never writes beyond index i. */
+        const struct ranked ranked = ranking->places[i];
         enum status status = offer_again(ranking, view, &ranked, now_ms);
 
         if (status != STATUS_OK && status != STATUS_NOT_FOUND) {

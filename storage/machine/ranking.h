@@ -1,5 +1,5 @@
-/* The namespaces or agents with the highest scores. A ranking has only their names, so that its
- * reader shows present rows. Any thread, each with its own. */
+/* A list of the highest-scoring namespaces or agents. It stores only names and scores, so readers
+ * must look up the current rows. Not thread-safe: each thread uses its own copy. */
 #ifndef HOLDFAST_STORAGE_RANKING_H
 #define HOLDFAST_STORAGE_RANKING_H
 
@@ -11,9 +11,9 @@
 
 enum ranking_kind {
     RANKING_BYTES,   /* All namespaces, by their size. */
-    RANKING_QUOTA,   /* Those with a quota of a size or a count, by its used part. */
-    RANKING_WAIT,    /* Agents with a ready task, by its wait; none that is manual. */
-    RANKING_FAILURE, /* Agents with a failure, the latest first; likewise. */
+    RANKING_QUOTA,   /* Namespaces with a size or count quota, by the fraction used. */
+    RANKING_WAIT,    /* Non-manual agents with a ready task, by the longest wait. */
+    RANKING_FAILURE, /* Non-manual agents with a failure, most recent first. */
     RANKING_KINDS
 };
 
@@ -21,24 +21,24 @@ struct ranked {
     double score;
     char ns[LIMIT_NAMESPACE_BYTES + 1];
     char agent_id[LIMIT_ID_BYTES];
-    size_t agent_id_size; /* 0: this is a namespace. */
+    size_t agent_id_size; /* 0 if the entry is a namespace. */
 };
 
 struct ranking {
     enum ranking_kind kind;
-    uint64_t n_offered; /* Also those that got no place. */
+    uint64_t n_offered; /* Number of candidates, including those that did not make the list. */
     unsigned n;
-    struct ranked places[RANKING_PLACES]; /* With equal scores, in the order of the offers. */
+    struct ranked places[RANKING_PLACES]; /* Highest score first; ties in insertion order. */
 };
 
-/* Give a namespace or an agent its place, if it has one. */
+/* Insert a namespace or an agent into the ranking if it qualifies and scores high enough. */
 void ranking_offer_namespace(struct ranking *ranking, const struct namespace_row *row,
                              const struct namespace_counters *counters);
-/* @wait_ms: of waiting_longest(); NULL: no task is ready. */
+/* @wait_ms is the result of waiting_longest(), or NULL if no task is ready. */
 void ranking_offer_agent(struct ranking *ranking, struct slice ns, const struct agent_row *row,
                          const struct agent_counts *counts, const uint64_t *wait_ms);
 
-/* Score the places again by @view. What no longer exists or qualifies loses its place. */
+/* Recompute the listed scores from @view, dropping entries that no longer exist or qualify. */
 MUST_USE enum status ranking_refresh(struct ranking *ranking, struct view *view, uint64_t now_ms);
 
 #endif

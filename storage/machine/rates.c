@@ -11,29 +11,29 @@
 #include "storage/schema/command.h"
 
 #define FIRST_SLOTS 64u
-/* Writes that nobody could know of, as before the first one was executed, are paid back for so long
- * at most. */
+/* A bucket's debt is capped at this many seconds of its rate. Debt comes from writes that were
+ * admitted before they could be counted, for example before the first one was executed. */
 #define MOST_DEBT_S 5
 
-#define MOST_PER_S 1000000000u /* More is no limit, and sums stay in range. */
+#define MOST_PER_S 1000000000u /* Higher rates count as unlimited, which prevents overflow. */
 
-/* In thousandths of a write, so that each millisecond brings whole ones: per_s of them. */
+/* Tokens per write. With 1000, each millisecond adds a whole number of tokens (per_s). */
 #define UNIT 1000
 
 struct bucket {
-    uint64_t key;   /* Of the namespace; 0: unused. */
-    uint64_t per_s; /* 0: it has no such quota any more. */
-    int64_t level;  /* At @filled_ms. */
+    uint64_t key;   /* Hash of the namespace's name; 0 if the slot is empty. */
+    uint64_t per_s; /* The quota; 0 if it may have been changed or removed. */
+    int64_t level;  /* Tokens available at @filled_ms; negative for a debt. */
     uint64_t filled_ms;
-    int64_t let_in; /* By this node, and not executed yet as far as it knows. */
+    int64_t let_in; /* Tokens reserved for writes that this node admitted and has not settled. */
 };
 
 struct rates {
-    atomic_size_t n; /* Buckets in use: who has none asks nothing. */
+    atomic_size_t n; /* Occupied slots. While 0, rates_admit() skips the mutex. */
     pthread_mutex_t mutex;
     size_t n_slots; /* A power of 2. */
     struct bucket *slots;
-    /* From the monotonic clock to the cluster's time: the latest that was seen. */
+    /* Offset from the monotonic clock to cluster time: the largest seen so far. */
     uint64_t ahead_ms;
 };
 
@@ -77,7 +77,7 @@ uint32_t rates_weigh(const struct command *command)
     return command->ns.size == 0 ? 0 : writes;
 }
 
-/* --- Buckets. With the mutex held. --- */
+/* --- Token buckets; accessed with the mutex held --- */
 
 static void lock(struct rates *rates)
 {
@@ -96,7 +96,7 @@ static uint64_t key_of(struct slice ns)
     return key == 0 ? 1 : key;
 }
 
-/* The bucket, or the free place for it. */
+/* Return the bucket for @key, or the empty slot where it belongs. */
 static struct bucket *find(struct rates *rates, uint64_t key)
 {
     size_t i = key & (rates->n_slots - 1);
@@ -117,7 +117,7 @@ static void fill(struct bucket *bucket, uint64_t time_ms)
     int64_t capacity = capacity_of(bucket);
     uint64_t passed_ms = time_ms > bucket->filled_ms ? time_ms - bucket->filled_ms : 0;
 
-    /* Nothing is left to fill after that, and nothing overflows. */
+    /* Any bucket is full after this long, and the cap prevents overflow. */
     if (passed_ms > (MOST_DEBT_S + 1) * 1000u) {
         passed_ms = (MOST_DEBT_S + 1) * 1000u;
     }
@@ -130,7 +130,7 @@ static void fill(struct bucket *bucket, uint64_t time_ms)
     }
 }
 
-/* What is full and not in use begins anew when it is needed. */
+/* A full bucket without pending writes can be dropped: it is recreated, full, on the next write. */
 static bool is_needed(struct bucket *bucket, uint64_t time_ms)
 {
     if (bucket->key == 0 || bucket->per_s == 0) {
@@ -205,14 +205,15 @@ static void count(struct rates *rates, struct slice ns, uint64_t per_s, uint32_t
     unlock(rates);
 }
 
-/* Its quotas may have changed: who has none is let in at once. */
+/* Disable the limit of @ns, whose quota may have changed, so that removing a quota takes effect at
+ * once. If it still has one, its next executed write restores the limit. */
 static void forget(struct rates *rates, struct slice ns)
 {
     if (atomic_load(&rates->n) == 0) {
         return;
     }
     lock(rates);
-    find(rates, key_of(ns))->per_s = 0; /* A free place may have that, too. */
+    find(rates, key_of(ns))->per_s = 0; /* Harmless if this is an empty slot. */
     unlock(rates);
 }
 
@@ -250,7 +251,8 @@ uint64_t rates_admit(struct rates *rates, struct slice ns, uint32_t writes, uint
         fill(bucket, now_ms + rates->ahead_ms);
         left = bucket->level - bucket->let_in;
         if (left >= UNIT) {
-            /* One with many writes goes through, and others wait for it later. */
+            /* One write's worth of tokens admits a command of any size; later commands wait for the
+             * resulting debt. */
             *ticket = (struct rates_ticket){.key = bucket->key, .writes = writes};
             bucket->let_in += (int64_t)writes * UNIT;
         } else {
@@ -272,7 +274,7 @@ void rates_settle(struct rates *rates, const struct rates_ticket *ticket)
     bucket = find(rates, ticket->key);
     bucket->let_in -= (int64_t)ticket->writes * UNIT;
     if (bucket->let_in < 0) {
-        bucket->let_in = 0; /* It was begun anew meanwhile. */
+        bucket->let_in = 0; /* The bucket was dropped or recreated in the meantime. */
     }
     unlock(rates);
 }

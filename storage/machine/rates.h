@@ -1,11 +1,11 @@
-/* How fast namespaces with a quota of writes_per_s (quota.h) are written to, as this node sees it.
+/* Enforces the writes_per_s quota of namespaces (quota.h) on this node.
  *
- * Each node executes the writes of all nodes, so each counts them by itself, and refuses what its
- * own clients send beyond the rate: no message and no log entry is spent on that. A namespace has a
- * token bucket with the writes of one second. What several nodes let in at the same moment goes
- * beyond it, and is made up by a debt: so the rate holds over the cluster, whoever leads.
+ * Every node executes all writes, so it can measure the cluster-wide rate and reject its own
+ * clients' excess writes without any message or log entry. Each namespace has a token bucket that
+ * holds one second's writes. If several nodes admit writes at once, the bucket goes into debt,
+ * which later writes wait for. So the rate holds across the cluster, whichever node is the leader.
  *
- * Any thread. Times in milliseconds: @now_ms by the monotonic clock. */
+ * Thread-safe. Times are in milliseconds; @now_ms is from the monotonic clock. */
 #ifndef HOLDFAST_STORAGE_RATES_H
 #define HOLDFAST_STORAGE_RATES_H
 
@@ -18,24 +18,25 @@ struct rates;
 struct rates *rates_new(void);
 void rates_free(struct rates *rates); /* Accepts NULL. */
 
-/* How many writes @command counts as: its operations that add something. Deletes, polls, renewals
- * and whatever ends a task count nothing, so that no lease is lost. Pure. */
+/* Return how many writes @command counts as: one per operation that adds data. Deletes, polls and
+ * renewals are free, and so is a whole command that ends a task, so that no lease is lost to the
+ * limit. Import batches are free too. No side effects. */
 uint32_t rates_weigh(const struct command *command);
 
-/* The apply thread: @command is executed, in a namespace that may have @per_s writes (0: any
- * number), in an entry of the cluster's time @entry_ms. Entries that are executed long after they
- * were written, as after a restart, count for then. */
+/* Count @command, which the apply thread is executing. @per_s is its namespace's quota (0 if
+ * unlimited), and @entry_ms the cluster time of its log entry. Old entries that are replayed, as
+ * after a restart, are counted at their original time. */
 void rates_on_command(struct rates *rates, const struct command *command, uint64_t per_s,
                       uint64_t now_ms, uint64_t entry_ms);
 
-/* A write that was let in, until its outcome is known. */
+/* A reservation for an admitted command, held until its outcome is known. */
 struct rates_ticket {
-    uint64_t key; /* 0: nobody counts. */
+    uint64_t key; /* 0 if nothing was reserved. */
     uint32_t writes;
 };
 
-/* May a client of this node send @writes to @ns now? Gives 0 and the ticket for rates_settle(), or
- * in how many milliseconds it may. */
+/* Decide whether a client of this node may send @writes to @ns now. If so, return 0 and fill
+ * in @ticket, which must be passed to rates_settle(). Otherwise return the milliseconds to wait. */
 uint64_t rates_admit(struct rates *rates, struct slice ns, uint32_t writes, uint64_t now_ms,
                      struct rates_ticket *ticket);
 void rates_settle(struct rates *rates, const struct rates_ticket *ticket);

@@ -13,25 +13,25 @@
 #include "storage/tasks/waiting.h"
 
 #define PERIOD_MS 5000u
-#define REST_PERIODS                                                                               \
-    20 /* Of the time that adding up took: more agents do not take more of a core. */
+/* Sleep at least this many times as long as the last round took, which bounds the CPU usage. */
+#define REST_PERIODS 20
 
 struct totals {
     struct store *store;
     pthread_t thread;
-    pthread_mutex_t mutex; /* Guards what follows. */
+    pthread_mutex_t mutex; /* Protects the fields below. */
     pthread_cond_t wake;
     atomic_bool is_stopping;
     struct totals_sums sums;
-    uint64_t added_up_ms; /* By clock_ms(); 0: never. */
+    uint64_t added_up_ms; /* clock_ms() when @sums was computed; 0 if not yet. */
 };
 
 struct sum {
     struct view *view;
     struct totals_sums *sums;
     uint64_t now_ms;
-    uint64_t namespace_id; /* The last one that was looked up, and ... */
-    struct slice ns;       /* ... its name; empty: it is deleted. */
+    uint64_t namespace_id; /* The most recently looked-up namespace. */
+    struct slice ns;       /* That namespace's name; empty if it was deleted. */
     enum status status;
 };
 
@@ -73,7 +73,8 @@ static enum status walk_namespaces(struct sum *sum, struct buffer *position)
 
 /* --- Agents --- */
 
-/* What a deleted namespace had is removed later. */
+/* Look up and cache a namespace's name. The namespace may be deleted already, because its agents
+ * are purged later. */
 static enum status look_up_namespace(struct sum *sum, uint64_t id)
 {
     enum status status;
@@ -117,7 +118,7 @@ static enum status add_agent(void *data, struct slice key, struct slice payload,
     struct slice id;
     enum status status = agent_row_decode(payload, &row);
 
-    (void)taken; /* All of them are. */
+    (void)taken; /* Stays true: the scan never stops early. */
     if (status == STATUS_OK && !key_parse_id_name(key, KEY_AGENT, &namespace_id, &id)) {
         status = STATUS_CORRUPT;
     }
@@ -140,9 +141,10 @@ static enum status walk_agents(struct sum *sum, struct buffer *position)
     return view_walk_page(sum->view, &walk, position);
 }
 
-/* --- All of it --- */
+/* --- Computing the totals --- */
 
-/* Page by page: a view that stays open keeps LMDB from using freed space. */
+/* Scan with a new view for each page of records, because a long-lived view keeps LMDB from reusing
+ * freed space. */
 static enum status walk_all(struct store *store, struct sum *sum, const atomic_bool *is_stopping,
                             enum status (*walk_page)(struct sum *, struct buffer *),
                             struct error *error)
@@ -187,10 +189,10 @@ enum status totals_add_up(struct store *store, struct view *view, uint64_t now_m
 
 /* --- The thread --- */
 
-/* The cluster's time goes on while nothing is written, and the state's does not. */
+/* Extrapolates cluster time, because the state's time does not advance while nothing is written. */
 struct clock {
     uint64_t state_ms;
-    uint64_t read_ms; /* By clock_ms(), when the state first had that time. */
+    uint64_t read_ms; /* clock_ms() when @state_ms was first observed. */
 };
 
 static enum status read_clock(struct store *store, struct view *view, struct clock *clock,
@@ -231,7 +233,7 @@ static void add_up(struct totals *totals, struct view *view, struct clock *clock
     CHECK(pthread_mutex_unlock(&totals->mutex) == 0);
 }
 
-/* False: the thread is to end. */
+/* Sleep until the next round. Returns false if the thread should exit. */
 static bool rest(struct totals *totals, uint64_t took_ms)
 {
     uint64_t rest_ms = took_ms * REST_PERIODS > PERIOD_MS ? took_ms * REST_PERIODS : PERIOD_MS;

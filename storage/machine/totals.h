@@ -1,8 +1,8 @@
-/* What all namespaces hold together, for the metrics, and their rankings.
+/* Usage totals over all namespaces, for the metrics, and the rankings of namespaces and agents.
  *
- * Each namespace and each agent has counts of its own, kept at write time. A thread adds them up
- * every few seconds: its work grows with the number of namespaces and agents, not with that of
- * sessions and tasks, and who asks for the sums never waits for a disk. */
+ * Each namespace and agent has its own counters, updated on every write. A background thread sums
+ * them every few seconds. Its work therefore grows with the number of namespaces and agents, not of
+ * sessions and tasks, and readers of the totals never wait for the disk. */
 #ifndef HOLDFAST_STORAGE_TOTALS_H
 #define HOLDFAST_STORAGE_TOTALS_H
 
@@ -17,31 +17,32 @@ struct totals;
 /* The namespaces in one mode. */
 struct totals_mode {
     uint64_t count;
-    uint64_t ids[TOTALS_NAMED]; /* Of the first ones. */
+    uint64_t ids[TOTALS_NAMED]; /* Ids of the first few of these namespaces. */
 };
 
 struct totals_sums {
     uint64_t sessions_by_status[SESSION_STATUSES];
     uint64_t tasks_by_status[TASK_STATUSES];
     uint64_t answer_bytes;
-    /* For how long a task has been ready and no worker took it; 0: none is. Agents that are paused
-     * or manual are left out. */
+    /* The longest time that a ready task has been waiting for a worker; 0 if none is waiting.
+     * Paused and manual agents are excluded. */
     uint64_t longest_wait_ms;
-    double quota_used; /* The used part of the quota that is the fullest; 0: there is none. */
+    double quota_used; /* Used fraction of the fullest quota; 0 if no quota is set. */
     struct ranking rankings[RANKING_KINDS];
     struct totals_mode modes[NAMESPACE_MODES];
 };
 
-/* Add up @store at @now_ms of the cluster's time. It is read in several views, between which it may
- * change. STATUS_CANCELED: @is_stopping became true. */
+/* Compute the totals of @store at cluster time @now_ms. Uses several views, so the result is not a
+ * consistent snapshot. Returns STATUS_CANCELED if @is_stopping becomes true. */
 MUST_USE enum status totals_add_up(struct store *store, struct view *view, uint64_t now_ms,
                                    const atomic_bool *is_stopping, struct totals_sums *sums,
                                    struct error *error);
 
-/* Start the thread. STATUS_IO. */
+/* Start the background thread. Returns STATUS_IO if that fails. */
 MUST_USE enum status totals_open(struct store *store, struct totals **totals, struct error *error);
 
-/* Any thread: the sums of a few seconds ago. False: there are none yet. */
+/* Copy the latest results, which are a few seconds old. Returns false if there are none yet.
+ * Thread-safe. */
 bool totals_get(struct totals *totals, struct totals_sums *sums);
 bool totals_get_ranking(struct totals *totals, enum ranking_kind kind, struct ranking *ranking,
                         uint64_t *age_ms);

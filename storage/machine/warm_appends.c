@@ -1,5 +1,5 @@
 /* One job decodes the entry, and submits another job for each session that had no recent append.
- * Errors are left to execution, which decodes and reads the same bytes. */
+ * Errors are ignored: execution decodes and reads the same bytes, and reports them. */
 #include "storage/machine/warm_appends.h"
 
 #include <stdlib.h>
@@ -16,7 +16,7 @@ struct append_job {
     struct warmer *warmer;
     uint64_t index;
     uint64_t namespace_id;
-    uint8_t bytes[]; /* The entry or the session's id, with base.size_bytes. */
+    uint8_t bytes[]; /* The log entry or the session id; its size is base.size_bytes. */
 };
 
 static void on_done(struct warmer_job *base)

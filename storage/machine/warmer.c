@@ -14,7 +14,7 @@ struct warmer {
     struct store *store;
     const char *thread_name;
 
-    pthread_mutex_t mutex; /* Guards this group. */
+    pthread_mutex_t mutex; /* Protects the fields down to @is_closing. */
     pthread_cond_t wake;
     struct queue waiting;
     unsigned n_jobs;
@@ -24,7 +24,7 @@ struct warmer {
     pthread_t threads[WARMER_THREADS];
     bool is_closing;
 
-    /* The upper half of a hash, and the lower half of the time of its last use. */
+    /* Each slot packs the upper 32 bits of a hash and the lower 32 bits of its last use time. */
     atomic_uint_least64_t recent[RECENT_SLOTS];
 };
 
@@ -50,7 +50,7 @@ bool warmer_note_use(struct warmer *warmer, uint64_t hash, uint64_t now_ms)
     return last >> 32 == hash >> 32 && (uint32_t)(now_ms - last) <= WARMER_RECENT_MS;
 }
 
-/* The mutex is held before and after the call. */
+/* Called with the mutex held; releases it while the job runs. */
 static void run_job(struct warmer *warmer, struct warmer_job *job, struct view *view)
 {
     bool is_skipped = warmer->is_closing;
@@ -87,7 +87,7 @@ static void *run(void *data)
     return NULL;
 }
 
-/* Start a thread if all are busy. Returns whether there is any. The mutex is held. */
+/* Start a thread if all are busy. Returns false if the pool has no thread. Needs the mutex held. */
 static bool provide_thread(struct warmer *warmer)
 {
     struct error error;
