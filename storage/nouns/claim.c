@@ -1,9 +1,10 @@
-/* Claiming and releasing a session. storage/tasks/owner.h says who owns one. */
+/* Claiming and releasing a session. Ownership is defined in storage/tasks/owner.h. */
 #include "storage/nouns/operations.h"
 #include "storage/nouns/session.h"
 #include "storage/tasks/owner.h"
 
-/* The session, which has to be there. False: nothing is to be done, as *@status or @result says. */
+/* Load the session, which must exist. Returns false after an error (in *@status) or a rejection
+ * (in @result). */
 static bool find_session(struct execution *execution, const struct claim_operation *given,
                          struct session_object *object, struct operation_result *result,
                          enum status *status)
@@ -27,7 +28,8 @@ static void answer(struct execution *execution, uint64_t epoch, struct operation
     result->row = buffer_slice(&execution->row);
 }
 
-/* Another instance owns it. The text is the owner, a line feed, and its address. */
+/* Reject the claim because another instance owns the session. The result's text is the owner, a
+ * line feed, and the owner's address. */
 static void refuse_owned(struct execution *execution, const struct session_row *row,
                          struct operation_result *result)
 {

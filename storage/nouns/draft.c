@@ -21,14 +21,15 @@ enum status draft_attempt_is_over(struct view *view, uint64_t namespace_id, stru
 
     *is_over = false;
     if (view->state->revision <= revision) {
-        return STATUS_OK; /* Drafts can arrive before the log does. */
+        return STATUS_OK; /* A draft can arrive before the log entries that it depends on. */
     }
     status = task_read(view->txn, namespace_id, task_id, &task);
     if (status != STATUS_OK) {
         *is_over = status == STATUS_NOT_FOUND;
         return *is_over ? STATUS_OK : status;
     }
-    /* A task whose worker is lost keeps its epoch in the queue, until another worker takes it. */
+    /* A task that lost its worker is requeued with its epoch unchanged until another worker takes
+     * it, so that case needs its own check. */
     *is_over = task.revision > revision && (!task_is_unfinished(&task) || task.epoch != epoch ||
                                             (task.status == TASK_QUEUED && task.holder.size > 0));
     return STATUS_OK;

@@ -1,8 +1,8 @@
-/* 1. A request leaves a record and an entry in the queue of what to purge.
- * 2. Each step of maintenance walks on through the records that may be the user's: indexes lead to
- *    the tasks and sessions, but schedules and items have none and are all looked at.
- * 3. Events and the steps of tasks are purged by entries of their own, which are chosen first.
- *    So when the erasure's has its turn again, they are gone, and it is done. */
+/* 1. The request writes an erasure record and an entry in the purge queue.
+ * 2. Each maintenance step continues the scan for the user's records. Tasks and sessions are found
+ *    through indexes; schedules and items have none, so all of them are read.
+ * 3. The deleted sessions' events and tasks' steps get their own purge entries, with higher
+ *    priority. So they are gone by the erasure's next turn, which marks it as finished. */
 #include "storage/nouns/erasure.h"
 
 #include <inttypes.h>
@@ -21,7 +21,8 @@
 #include "storage/tasks/life.h"
 #include "storage/tasks/schedule.h"
 
-/* Records that are only looked at cost a fraction of a step's budget, large ones more. */
+/* Reading a record without deleting it costs 1/LOOKS_PER_RECORD of a budget unit, and that much
+ * again for each LOOK_BYTES of its size. */
 #define LOOKS_PER_RECORD 4u
 #define LOOK_BYTES       8192u
 
@@ -111,11 +112,13 @@ enum status execute_user_erase(struct execution *execution, const struct operati
     };
     enum status status = start(execution, &row);
 
-    if (status == STATUS_OK) { /* A merge could bring the user back. */
+    /* Discard any running import: a merge could restore the user's data. */
+    if (status == STATUS_OK) {
         status = import_discard(execution, execution->ns.id, IMPORT_DISCARDED_BY_ERASURE);
     }
     execution->took_revision = true;
-    row.user_id = slice_of(NULL, 0); /* The answer may be kept for a day. */
+    /* Omit the user id, because the response may be stored for a day. */
+    row.user_id = slice_of(NULL, 0);
     buffer_clear(&execution->row);
     erasure_row_encode(&row, &execution->row);
     result->outcome = OUTCOME_ACCEPTED;
@@ -130,8 +133,8 @@ struct walk {
     struct execution *execution;
     struct erasure_row *row;
     uint32_t *budget;
-    uint32_t looks; /* That are not paid for. */
-    struct key at;  /* What row->position borrows from. */
+    uint32_t looks; /* Reads not yet charged to the budget. */
+    struct key at;  /* Backing storage for row->position. */
 };
 
 static void spend(struct walk *walk, uint32_t records)
@@ -146,8 +149,8 @@ static void look(struct walk *walk, struct slice payload)
     walk->looks %= LOOKS_PER_RECORD;
 }
 
-/* Each gets one record below the stage's prefix, and removes what it leads to if that is the
- * user's. */
+/* Each take_*() function receives one record under the stage's key prefix, and deletes the
+ * corresponding object if it belongs to the user. */
 
 static enum status take_schedule(struct walk *walk, struct slice payload)
 {
@@ -238,7 +241,8 @@ static enum status take(struct walk *walk, struct slice key, struct slice payloa
     return take_item(walk, key, payload);
 }
 
-/* One stage, as far as the budget goes. */
+/* Run the current stage until the budget is spent. Returns STATUS_END when the stage is
+ * complete. */
 static enum status run_stage(struct walk *walk)
 {
     struct key *at = &walk->at;
@@ -254,7 +258,7 @@ static enum status run_stage(struct walk *walk)
         if (status == STATUS_OK) {
             CHECK(found.size < sizeof at->data);
             memcpy(at->data, found.data, found.size);
-            at->data[found.size] = 0; /* The next possible key. */
+            at->data[found.size] = 0; /* The smallest key after @found. */
             at->size = found.size + 1;
             walk->row->position = key_slice(at);
             status = take(walk, found, payload);
@@ -276,7 +280,7 @@ static enum status run_stages(struct walk *walk)
             status = STATUS_OK;
         }
     }
-    spend(walk, 1); /* For the row of the erasure. */
+    spend(walk, 1); /* Charge for writing the erasure's row. */
     return status == STATUS_OK ? write_row(walk->execution, walk->row) : status;
 }
 
@@ -335,7 +339,7 @@ enum status erasure_forget(struct execution *execution, uint64_t namespace_id, s
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-/* --- The list --- */
+/* --- Listing erasures --- */
 
 struct listing {
     erasure_row_cb cb;

@@ -1,7 +1,7 @@
-/* Erasing a user: everything in a namespace that has the same user_id, in bounded steps.
+/* Erasing a user: deletes everything in a namespace that has the user's id, in bounded steps.
  *
- * Schedules, tasks, sessions and items go, in this order. What is written meanwhile may stay. The
- * record of the erasure says how far it is, and forgets the user when it is done. */
+ * The order is schedules, tasks, sessions, items. Data written during the erasure may survive. The
+ * erasure's record tracks the progress, and drops the user id when the erasure finishes. */
 #ifndef HOLDFAST_STORAGE_ERASURE_H
 #define HOLDFAST_STORAGE_ERASURE_H
 
@@ -9,39 +9,40 @@
 #include "storage/state/expiry.h"
 #include "storage/state/view.h"
 
-/* When nothing that a node keeps by itself holds anything of the user any more; 0: not purged yet.
- * Remembered answers and marks of deleted sessions stay for a day, logs and journals for less
- * (LIMIT_LOG_AGE_MS); the rest is for upkeep. */
+/* The time by which the nodes' state, logs and journals hold no trace of the user; 0 if the purge
+ * has not finished. Stored responses and session tombstones are kept for a day, logs and journals
+ * for less (LIMIT_LOG_AGE_MS). The extra minute allows for maintenance. */
 static inline uint64_t erasure_traces_until_ms(const struct erasure_row *row)
 {
     return row->purged_at_ms == 0 ? 0 : row->purged_at_ms + LIMIT_IDEMPOTENCY_MS + 60000;
 }
 
-/* A number from 1 to ERASURE_HASHES - 1. It lets a restore rule out that it contains an erased
- * user. It is short on purpose: many ids share each value. Stored: never change it. */
+/* Hash a user id to a number from 1 to ERASURE_HASHES - 1, which lets a restore rule out that it
+ * contains an erased user. The hash is deliberately short, so that many ids share each value. It is
+ * stored: never change the function. */
 #define ERASURE_HASHES 65536u
 uint64_t erasure_hash_user(struct slice user_id);
 
-/* The id of an erasure is its number as text. STATUS_NOT_FOUND. */
+/* Read the erasure @id, or return STATUS_NOT_FOUND. Its key holds the id as decimal text. */
 MUST_USE enum status view_erasure(struct view *view, uint64_t namespace_id, uint64_t id,
                                   struct erasure_row *row);
 MUST_USE enum status erasure_read(struct txn *txn, uint64_t namespace_id, uint64_t id,
                                   struct erasure_row *row);
 
-/* Call @cb for the erasures of a namespace until it returns false. Unlike a page of a list, it
- * needs no view and has no limit. Any thread. */
+/* Call @cb for each erasure of a namespace until it returns false. Unlike view_erasures(), this
+ * needs no view and is not paginated. Callable from any thread. */
 typedef bool (*erasure_row_cb)(void *data, const struct erasure_row *row);
 MUST_USE enum status erasure_walk(struct txn *txn, uint64_t namespace_id, erasure_row_cb cb,
                                   void *data);
 
-/* One page of them, in the same order; see view.h. */
+/* List one page of a namespace's erasures, in key order like erasure_walk(); see view.h. */
 MUST_USE enum status view_erasures(struct view *view, uint64_t namespace_id, enum list_order order,
                                    struct buffer *position, erasure_row_cb cb, void *data);
 
-/* Write the imported @row, whose id is free. If it is unfinished, it begins anew. */
+/* Store the imported @row, whose id must be unused. An unfinished erasure is restarted. */
 MUST_USE enum status erasure_import(struct execution *execution, struct erasure_row *row);
 
-/* Upkeep; see noun.h. */
+/* Maintenance callbacks; see noun.h. */
 MUST_USE enum status erasure_purge(struct execution *execution, const struct purge *purge,
                                    uint32_t *budget, bool *done);
 MUST_USE enum status erasure_forget(struct execution *execution, uint64_t namespace_id,

@@ -5,7 +5,7 @@
 #include "storage/tasks/epoch.h"
 #include "storage/tasks/task.h"
 
-/* A session that does not exist has the epoch 0, as has an empty @id. */
+/* Compare @epoch with that of the session @id. A missing session or an empty @id has epoch 0. */
 static enum status check_session(struct execution *execution, struct slice id, uint64_t epoch,
                                  struct operation_result *result)
 {
@@ -14,17 +14,17 @@ static enum status check_session(struct execution *execution, struct slice id, u
     enum status status;
 
     if (id.size == 0) {
-        (void)preconditions_hold(&only_epoch, 0, 0, result); /* The result has the answer. */
+        (void)preconditions_hold(&only_epoch, 0, 0, result); /* The outcome is in @result. */
         return STATUS_OK;
     }
     status = session_load(execution, id, &object);
     if (status == STATUS_OK) {
-        (void)session_meets(&object, &only_epoch, result); /* Likewise. */
+        (void)session_meets(&object, &only_epoch, result); /* The outcome is in @result. */
     }
     return status;
 }
 
-/* Those that have a session must all agree with the epoch. */
+/* Check the request's epoch against the session of every new task that has one. */
 static enum status check_new_tasks(struct execution *execution, const struct operation *operation,
                                    struct operation_result *result)
 {
@@ -52,7 +52,8 @@ static enum status check_session_of_task(struct execution *execution,
     enum status status = task_read(execution->txn, execution->ns.id, operation->task.id, &row);
 
     if (status != STATUS_OK) {
-        return status == STATUS_NOT_FOUND ? STATUS_OK : status; /* The operation will say that. */
+        /* If the task is missing, the operation itself reports that. */
+        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
     return check_session(execution, row.session_id, operation->preconditions.epoch, result);
 }
@@ -80,7 +81,7 @@ enum status fence_check(struct execution *execution, const struct operation *ope
                : check_session_of_task(execution, operation, result);
 }
 
-/* Of an operation on a session or its events. */
+/* The session id of an operation on a session or its events. */
 static struct slice session_id_of(const struct operation *operation)
 {
     if (operation->kind == OPERATION_EVENTS_APPEND) {
@@ -94,7 +95,7 @@ enum status fence_check_skipped(struct execution *execution, const struct operat
                                 struct operation_result *result)
 {
     const struct preconditions *given = &operation->preconditions;
-    /* Another user's session is missing too, and its epoch must stay unknown. */
+    /* Another user's session is also reported as missing, and its epoch must not be revealed. */
     bool is_missing = result->outcome == OUTCOME_NOT_FOUND || result->outcome == OUTCOME_DELETED;
 
     if (names_task_epoch(operation->kind) && !(is_missing && operation->task.epoch == 0)) {

@@ -1,5 +1,6 @@
-/* Reading in a command that also writes: what its operations before it have left, at the moment at
- * which it is executed. What is missing is an answer, and no reason to undo the others. */
+/* Read operations inside a write command. They see the state at execution time, including the
+ * command's earlier operations. A missing object is a normal result, and does not roll back the
+ * other operations. */
 #include "storage/nouns/operations.h"
 #include "storage/state/execution.h"
 #include "storage/state/view.h"
@@ -9,7 +10,8 @@ static struct view view_of(const struct execution *execution)
     return (struct view){.txn = execution->txn, .state = txn_state(execution->txn)};
 }
 
-/* False: nothing was found, as @result says, or *@status is a failure. */
+/* True if the read succeeded. A missing or deleted object is reported in @result, and *@status is
+ * reset to STATUS_OK. Other errors stay in *@status. */
 static bool is_found(enum status *status, struct operation_result *result)
 {
     if (*status == STATUS_OK) {

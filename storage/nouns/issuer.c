@@ -1,4 +1,4 @@
-/* A record for each issuer, by its name, and one for all of them together. */
+/* The state has one record per issuer, keyed by name, and one summary record for all issuers. */
 #include "storage/nouns/issuer.h"
 
 #include "storage/kv/row_format.h"
@@ -91,7 +91,7 @@ static enum status take_issuer(void *data, struct slice key, struct slice payloa
     struct issuer_row row;
     enum status status = issuer_row_decode(payload, &row);
 
-    (void)key; /* The row has it. */
+    (void)key; /* The payload includes the name. */
     if (status == STATUS_OK) {
         *taken = walk->cb(walk->data, &row);
     }
@@ -112,7 +112,7 @@ enum status view_issuers(struct view *view, enum list_order order, struct buffer
     return view_walk_page(view, &walk, position);
 }
 
-/* --- Another with the same issuer and audience --- */
+/* --- Detecting another entry with the same issuer and audience --- */
 
 struct search {
     const struct issuer_row *row;
@@ -146,7 +146,8 @@ static bool compare(void *data, const struct issuer_row *other)
     return !search->is_taken;
 }
 
-/* A token would belong to both, with the rights of one or the other. */
+/* Set *@is_taken if another entry has the same issuer and shares an audience with @row. A token
+ * would then match both entries, and its rights would be ambiguous. */
 static enum status find_other(struct execution *execution, const struct issuer_row *row,
                               bool *is_taken)
 {
@@ -191,11 +192,12 @@ static enum status write_row(struct execution *execution, const struct issuer_ro
 /* --- The operations --- */
 
 struct found {
-    struct issuer_row row; /* Its revision is 0 if there is none. */
-    uint64_t count;        /* Of all. */
+    struct issuer_row row; /* row.revision is 0 if the issuer does not exist. */
+    uint64_t count;        /* Total number of issuers. */
 };
 
-/* As in item.c: false if nothing is to be done. */
+/* Load the operation's issuer, which must exist if @is_needed, and check the preconditions. Returns
+ * false after an error (in *@status) or a rejection (in @result). */
 static bool find_for(struct execution *execution, const struct operation *operation, bool is_needed,
                      struct found *found, struct operation_result *result, enum status *status)
 {
@@ -242,11 +244,11 @@ static void change_row(const struct execution *execution, const struct issuer_op
     change_text(&given->rights, is_put, none, &row->rights);
     change_text(&given->origins, is_put, none, &row->origins);
     change_text(&given->audience_claim, is_put, none, &row->audience_claim);
-    /* Keys from another source must not be overwritten with those of the old URL. */
+    /* Setting keys without a URL clears the old URL, so that a refresh cannot overwrite them. */
     change_text(&given->keys_url, given->keys.kind == FIELD_SET, none, &row->keys_url);
 }
 
-/* Gives false, and the refusal, if there are too many. */
+/* Returns false, with a rejection in @result, if a new issuer would exceed LIMIT_ISSUERS. */
 static bool has_room(struct execution *execution, const struct found *found,
                      struct operation_result *result)
 {

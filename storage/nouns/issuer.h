@@ -1,29 +1,29 @@
-/* Issuers: whose JSON Web Tokens let users in, and what these users may do.
+/* Issuers: the providers whose JSON Web Tokens authenticate users, and the rights of those users.
  *
- * Nobody gets in by one until an admin has made an entry here. No two entries have the same
- * issuer and the same audience in the same claim. */
+ * No such token is accepted until an admin has created an entry for its issuer. No two entries may
+ * have the same issuer and the same audience in the same claim. */
 #ifndef HOLDFAST_STORAGE_ISSUER_H
 #define HOLDFAST_STORAGE_ISSUER_H
 
 #include "storage/state/execution.h"
 #include "storage/state/view.h"
 
-#define ISSUER_SUBJECT  "sub"     /* The claim with the user's id, unless another was set. */
-#define ISSUER_AUDIENCE "aud"     /* The claim with the audience, unless another was set. */
-#define ISSUER_QUOTA    "issuers" /* What OUTCOME_QUOTA_EXCEEDED calls LIMIT_ISSUERS. */
+#define ISSUER_SUBJECT  "sub"     /* Default claim for the user id. */
+#define ISSUER_AUDIENCE "aud"     /* Default claim for the audience. */
+#define ISSUER_QUOTA    "issuers" /* Name of LIMIT_ISSUERS in OUTCOME_QUOTA_EXCEEDED. */
 
 struct issuer_row {
-    struct slice name;     /* As a namespace's. */
-    struct slice issuer;   /* What its tokens say in "iss". */
-    struct slice audience; /* They must be for one of these; see issuer_next_audience(). */
-    struct slice subject;  /* The claim with the user's id. */
-    struct slice keys;     /* A JWK set, as JSON, as given. */
-    struct slice rights;   /* With blanks between them; see rights.h. */
-    struct slice origins;  /* With blanks between them: web pages that may call the API. */
+    struct slice name;     /* Same syntax as a namespace name. */
+    struct slice issuer;   /* The "iss" claim of its tokens. */
+    struct slice audience; /* A token must match one of these; see issuer_next_audience(). */
+    struct slice subject;  /* Name of the claim that holds the user id. */
+    struct slice keys;     /* A JWK set, as the JSON text that was submitted. */
+    struct slice rights;   /* Space-separated; see rights.h. */
+    struct slice origins;  /* Space-separated web origins that may call the API. */
     uint64_t revision;
     uint64_t created_at_ms;
-    struct slice audience_claim; /* Empty: ISSUER_AUDIENCE. */
-    struct slice keys_url;       /* From which the nodes refresh the keys; empty: they do not. */
+    struct slice audience_claim; /* If empty, ISSUER_AUDIENCE is used. */
+    struct slice keys_url;       /* URL from which nodes refresh the keys; empty if none. */
 };
 
 /* Take the first audience off @audiences; false if there is none left. */
@@ -34,26 +34,26 @@ struct slice issuer_audience_claim(const struct issuer_row *row);
 void issuer_row_encode(const struct issuer_row *row, struct buffer *buffer);
 MUST_USE enum status issuer_row_decode(struct slice bytes, struct issuer_row *row);
 
-/* STATUS_NOT_FOUND. */
+/* Read the issuer @name, or return STATUS_NOT_FOUND. */
 MUST_USE enum status view_issuer(struct view *view, struct slice name, struct issuer_row *row);
 
 typedef bool (*issuer_row_cb)(void *data, const struct issuer_row *row);
 MUST_USE enum status view_issuers(struct view *view, enum list_order order, struct buffer *position,
                                   issuer_row_cb cb, void *data);
-/* All pages of that list. */
+/* Like view_issuers(), but walks all pages in ascending order. */
 MUST_USE enum status view_all_issuers(struct view *view, issuer_row_cb cb, void *data);
 
-/* What is known of all of them together. */
+/* The summary record for all issuers. */
 struct issuers_row {
     uint64_t count;
-    uint64_t revision; /* Of the last change of any, also of a deletion; 0: there never was one. */
+    uint64_t revision; /* Revision of the last change or deletion of any issuer; 0 if none. */
 };
 
 void issuers_row_encode(const struct issuers_row *row, struct buffer *buffer);
 MUST_USE enum status issuers_row_decode(struct slice bytes, struct issuers_row *row);
 
-/* One small record, so it can be read for each request: what somebody remembers of the issuers is
- * still right if the revision is the same. */
+/* Read the summary record, which is cheap enough for every request. Cached issuers are still valid
+ * as long as its revision is unchanged. */
 MUST_USE enum status view_issuers_summary(struct view *view, struct issuers_row *row);
 
 #endif

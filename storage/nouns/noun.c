@@ -16,7 +16,8 @@
 #include "storage/tasks/steps/children.h"
 #include "storage/tasks/steps/step.h"
 
-/* A deleted namespace is emptied in this order, on every node: add below, never change it. */
+/* Every node purges a deleted namespace in this order, so only append to this table; never reorder
+ * it. */
 static const struct noun nouns[] = {
     {
         .name = "item",

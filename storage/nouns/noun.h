@@ -1,8 +1,8 @@
-/* The nouns of the state, and what its own upkeep does with each: what happens when a time has
- * come, when a namespace is deleted, and when something was queued for purging.
+/* The kinds of records in the state ("nouns"), and how maintenance handles each: when a record is
+ * due, when its namespace is deleted, and when it was queued for purging.
  *
- * One row per kind of record in noun.c. maintenance.c and namespace.c walk it, and know no noun by
- * name. Only the apply thread. */
+ * noun.c has one table row per kind. maintenance.c and namespace.c use that table, and refer to no
+ * specific noun. Apply thread only. */
 #ifndef HOLDFAST_STORAGE_NOUN_H
 #define HOLDFAST_STORAGE_NOUN_H
 
@@ -10,37 +10,40 @@
 #include "storage/state/execution.h"
 #include "storage/state/expiry.h"
 
-/* Each @budget is the number of records that a step may still touch; a function lowers it by those
- * that it touched. STATUS_NOT_FOUND from the first two: it is gone already. */
+/* In each callback, *@budget is the number of records that the maintenance step may still touch;
+ * the callback subtracts those that it touched. If the record is already gone, @expire returns
+ * STATUS_OK, and @abandon may return STATUS_NOT_FOUND. */
 struct noun {
     const char *name;
     enum key_kind key;
 
-    /* In the queue of what is due; 0: its time never comes. @is_counted: @expire changes the
-     * counters of the namespace, and runs only while there is one. */
+    /* @due is the noun's kind in the expiry queue, or 0 if it never expires.
+     * If @is_counted, @expire updates the namespace's counters, so @abandon is called instead once
+     * the namespace is deleted. */
     enum due_kind due;
     bool is_counted;
     enum status (*expire)(struct execution *execution, uint64_t namespace_id, struct slice name,
                           uint32_t *budget);
 
-    /* Its keys are namespace id and name, and it goes when the namespace is deleted: what removes
-     * one with all that hangs on it, notes no change and counts nothing; NULL: its record is all.
-     */
+    /* If @is_in_namespace, records are keyed by namespace id and name, and are removed when their
+     * namespace is deleted. @abandon removes one record and everything that depends on it, without
+     * updating the change log or counters. If @abandon is NULL, only the record is deleted. */
     bool is_in_namespace;
     enum status (*abandon)(struct execution *execution, uint64_t namespace_id, struct slice name,
                            uint32_t *budget);
 
-    /* In the queue of what to purge, 0: never. Sets @done when nothing of it is left. */
+    /* The noun's kind in the purge queue, or 0 if none. @purge sets *@done when nothing is left. */
     enum purge_kind purge_kind;
     enum status (*purge)(struct execution *execution, const struct purge *purge, uint32_t *budget,
                          bool *done);
 };
 
-/* NULL: none of this program's. */
+/* Look up the noun for a queue entry. Returns NULL if this version does not know @kind. */
 const struct noun *noun_due(enum due_kind kind);
 const struct noun *noun_purged(enum purge_kind kind);
 
-/* The noun behind @noun (NULL: the first) that lives in namespaces; NULL behind the last. */
+/* Return the next noun after @noun that has is_in_namespace set, or NULL after the last one. Pass
+ * NULL to get the first. */
 const struct noun *noun_in_namespace(const struct noun *noun);
 
 #endif

@@ -30,7 +30,7 @@ static enum status is_of_other(struct execution *execution,
     return *is_other ? STATUS_OK : status;
 }
 
-/* Give the result that a missing session would give, except that none can be created. */
+/* Respond as if the session did not exist, but forbid operations that would create it. */
 static void hide(const struct execution *execution, const struct operation *operation,
                  struct operation_result *result)
 {

@@ -1,4 +1,4 @@
-/* Two kinds of records: the row by its name, and the name by each hash. */
+/* Tokens have two kinds of records: name -> token row, and hash of a secret -> name. */
 #include "storage/nouns/token.h"
 
 #include "base/core/check.h"
@@ -10,11 +10,11 @@
 
 /* --- The row --- */
 
-/* As it is stored. */
+/* The stored form of a token_row. */
 struct token_record {
     struct slice name;
     struct slice rights;
-    struct slice hashes; /* One behind the other. */
+    struct slice hashes; /* The hashes, concatenated. */
     uint64_t revision;
     uint64_t created_at_ms;
     uint64_t ttl_ms;
@@ -130,7 +130,7 @@ static enum status take_token(void *data, struct slice key, struct slice payload
     struct token_row row;
     enum status status = token_row_decode(payload, &row);
 
-    (void)key; /* The row has it. */
+    (void)key; /* The payload includes the name. */
     if (status == STATUS_OK && !view_has_expired(walk->view, row.expires_at_ms)) {
         *taken = walk->cb(walk->data, &row);
     }
@@ -174,7 +174,8 @@ static enum status remove_hashes(struct txn *txn, const struct token_row *row)
 static enum status remove_row(struct txn *txn, const struct token_row *row)
 {
     struct key key = key_token(row->name);
-    struct slice name = slice_from(key_slice(&key), 1); /* What @row borrows may go. */
+    /* Use the key's copy of the name: the writes below may invalidate what @row borrows. */
+    struct slice name = slice_from(key_slice(&key), 1);
     enum status status = remove_hashes(txn, row);
 
     if (status == STATUS_OK) {
@@ -226,14 +227,15 @@ static enum status find(struct execution *execution, struct slice name, struct f
 {
     enum status status = read_row(execution->txn, name, &found->row);
 
-    found->row.name = name; /* The record may change before it is used. */
+    found->row.name = name; /* The stored name may be invalidated by a later write. */
     found->is_stored = status == STATUS_OK;
     found->is_live =
         found->is_stored && !expiry_has_passed(found->row.expires_at_ms, execution->now_ms);
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-/* As in item.c: false if nothing is to be done. */
+/* Load the operation's token, which must exist if @is_needed, and check the preconditions. Returns
+ * false after an error (in *@status) or a rejection (in @result). */
 static bool find_for(struct execution *execution, const struct operation *operation, bool is_needed,
                      struct found *found, struct operation_result *result, enum status *status)
 {
@@ -249,7 +251,8 @@ static bool find_for(struct execution *execution, const struct operation *operat
                               0, result);
 }
 
-/* Has another token one of the secrets? One that has expired leaves it. */
+/* Set *@is_taken if another live token has one of the secrets of @row. An expired token that has
+ * one is deleted instead. */
 static enum status claim_hashes(struct execution *execution, const struct token_row *row,
                                 bool *is_taken)
 {
@@ -304,7 +307,7 @@ static enum status write(struct execution *execution, const struct operation *op
     if (found->is_live) {
         row = found->row;
     }
-    buffer_append_slice(&rights, row.rights); /* The old row goes. */
+    buffer_append_slice(&rights, row.rights); /* Copied because the old row is deleted below. */
     row.rights = buffer_slice(&rights);
     row.name = operation->token.name;
     change_row(execution, &operation->token, is_put, &row);
@@ -355,7 +358,7 @@ enum status execute_token_delete(struct execution *execution, const struct opera
     return remove_row(execution->txn, &found.row);
 }
 
-/* --- Upkeep --- */
+/* --- Maintenance --- */
 
 enum status token_expire(struct execution *execution, uint64_t namespace_id, struct slice name,
                          uint32_t *budget)
@@ -363,7 +366,7 @@ enum status token_expire(struct execution *execution, uint64_t namespace_id, str
     struct found found;
     enum status status = find(execution, name, &found);
 
-    (void)namespace_id; /* It belongs to none. */
+    (void)namespace_id; /* Tokens do not belong to a namespace. */
     *budget -= *budget > 0 ? 1 : 0;
     if (status != STATUS_OK || !found.is_stored || found.is_live) {
         return status;

@@ -1,11 +1,10 @@
-/* Tokens: by which secret a client is known, and what it may do (rights.h).
+/* Tokens: the secret that identifies a client, and the client's rights (rights.h).
  *
- * The state has only the SHA-256 of a secret, so nobody who reads a snapshot, an archive or a log
- * can use a token. A token has a second hash while one secret replaces the other.
+ * The state holds only the SHA-256 of a secret, so reading a snapshot, an archive or a log does not
+ * reveal a usable token. A token has a second hash while its secret is being rotated.
  *
- * The entry "anonymous" is for requests without a token. It has no secret and never expires. As
- * long as there is no such entry, these requests may do everything; so it can be changed, but not
- * deleted. */
+ * The entry "anonymous" applies to requests without a token. It has no secret and never expires.
+ * Without that entry, such requests have all rights, so it can be changed but not deleted. */
 #ifndef HOLDFAST_STORAGE_TOKEN_H
 #define HOLDFAST_STORAGE_TOKEN_H
 
@@ -17,21 +16,21 @@
 
 struct token_row {
     struct slice name;
-    struct slice rights; /* With blanks between them; empty: none. */
+    struct slice rights; /* Space-separated; may be empty. */
     uint32_t n_hashes;
     uint8_t hashes[TOKEN_HASHES][TOKEN_HASH_BYTES];
     uint64_t revision;
     uint64_t created_at_ms;
-    uint64_t ttl_ms;        /* 0: null. */
-    uint64_t expires_at_ms; /* 0: null. */
+    uint64_t ttl_ms;        /* 0 if the token never expires. */
+    uint64_t expires_at_ms; /* 0 if the token never expires. */
 };
 
 void token_row_encode(const struct token_row *row, struct buffer *buffer);
 MUST_USE enum status token_row_decode(struct slice bytes, struct token_row *row);
 
-/* STATUS_NOT_FOUND; also when it has expired. */
+/* Read the token @name. Returns STATUS_NOT_FOUND if it is missing or has expired. */
 MUST_USE enum status view_token(struct view *view, struct slice name, struct token_row *row);
-/* The token with a secret of this hash. */
+/* Like view_token(), but look up the token by the hash of one of its secrets. */
 MUST_USE enum status view_token_by_hash(struct view *view, const uint8_t sha256[TOKEN_HASH_BYTES],
                                         struct token_row *row);
 
@@ -39,10 +38,10 @@ typedef bool (*token_row_cb)(void *data, const struct token_row *row);
 MUST_USE enum status view_tokens(struct view *view, enum list_order order, struct buffer *position,
                                  token_row_cb cb, void *data);
 
-/* In a new cluster: requests without a token may do nothing. */
+/* For a new cluster: create the "anonymous" entry with no rights, so that a token is required. */
 MUST_USE enum status token_close_cluster(struct execution *execution);
 
-/* Upkeep; see noun.h. */
+/* Maintenance callback; see noun.h. */
 MUST_USE enum status token_expire(struct execution *execution, uint64_t namespace_id,
                                   struct slice name, uint32_t *budget);
 

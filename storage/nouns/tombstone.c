@@ -10,7 +10,7 @@
 
 struct tombstone {
     uint64_t deleted_at_ms;
-    uint64_t user_hash; /* Not the id, which an erasure removes. 0: not known. */
+    uint64_t user_hash; /* A hash, because the user id must not survive an erasure. 0 if unknown. */
     struct slice deleted_by;
 };
 
@@ -26,7 +26,7 @@ static uint64_t hash_user(struct slice user_id)
     return XXH3_64bits(user_id.data, user_id.size) | 1;
 }
 
-/* Was the session @id deleted less than a day ago? STATUS_NOT_FOUND if not. */
+/* Read the tombstone of session @id. Returns STATUS_NOT_FOUND if it is missing or has expired. */
 static enum status find_tombstone(struct txn *txn, uint64_t namespace_id, struct slice id,
                                   uint64_t now_ms, struct tombstone *tombstone)
 {
