@@ -12,7 +12,7 @@
 
 #define DATA_FILE   "/data.mdb"
 #define LOCK_FILE   "/store.lock"
-#define PIECE_BYTES (1U << 30) /* Of one system call. */
+#define PIECE_BYTES (1U << 30) /* Maximum bytes per system call. */
 
 bool clone_has_store(const char *directory)
 {
@@ -23,7 +23,8 @@ bool clone_has_store(const char *directory)
     return exists;
 }
 
-/* A snapshot may be mounted read-only, so the lock file is not created. *@fd may stay -1. */
+/* Take a shared lock on the store. The lock file is never created, because the source may be a
+ * read-only volume snapshot. If it does not exist, *@fd is -1. */
 static enum status lock_state(const char *state, int *fd, struct error *error)
 {
     char *path = files_join(state, LOCK_FILE);
@@ -41,7 +42,8 @@ static enum status lock_state(const char *state, int *fd, struct error *error)
     return status;
 }
 
-/* copy_file_range() shares the blocks where the file system can, but may refuse to cross two. */
+/* Try copy_file_range(), which shares blocks where the file system supports it. Fall back to
+ * sendfile(), because it may fail across file systems. */
 static enum status copy_bytes(int from, int to, const char *path, struct error *error)
 {
     bool may_share = true;
@@ -81,11 +83,11 @@ static enum status copy_data(const char *state, const char *directory, struct er
             status = files_error("flush", to_path, error);
         }
         if (to >= 0) {
-            (void)close(to); /* It was flushed, or is given up. */
+            (void)close(to); /* Already synced, or the copy has failed anyway. */
         }
     }
     if (from >= 0) {
-        (void)close(from); /* Only read. */
+        (void)close(from); /* The file was only read. */
     }
     free(to_path);
     free(from_path);
@@ -101,7 +103,7 @@ enum status clone_store(const char *from, const char *to, struct error *error)
         status = copy_data(from, to, error);
     }
     if (lock_fd >= 0) {
-        (void)close(lock_fd); /* Only locked. */
+        (void)close(lock_fd); /* Releases the lock; nothing was written. */
     }
     return status;
 }

@@ -1,5 +1,5 @@
-/* Copies the file of a store that no process has open, without writing to its directory. A file
- * system that can share blocks, such as XFS or Btrfs, does that at once. */
+/* Copies the data file of a store that no process has open, without writing to its directory. The
+ * copy is instant on file systems that can share blocks, such as XFS or Btrfs. */
 #ifndef HOLDFAST_STORAGE_CLONE_H
 #define HOLDFAST_STORAGE_CLONE_H
 
@@ -9,8 +9,9 @@
 
 bool clone_has_store(const char *directory);
 
-/* Create the directory @to, durably. STATUS_BUSY: @from is open. STATUS_NOT_FOUND: it has no store.
- * STATUS_IO, STATUS_PERMISSION, STATUS_DISK_FULL. */
+/* Durably copy the store in @from to the new directory @to. Returns STATUS_BUSY if the store is
+ * open, or STATUS_NOT_FOUND if @from has none. Other errors: STATUS_IO, STATUS_PERMISSION,
+ * STATUS_DISK_FULL. */
 MUST_USE enum status clone_store(const char *from, const char *to, struct error *error);
 
 #endif

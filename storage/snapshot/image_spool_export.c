@@ -1,4 +1,4 @@
-/* Making the export of one namespace (storage/export) as the file of a spool. */
+/* Writes the export of one namespace (storage/export) to a spool file. */
 #include "storage/snapshot/image_spool_private.h"
 
 #include <stdio.h>
@@ -12,15 +12,17 @@
 
 #define PLAIN_SUFFIX ".jsonl"
 #define ZSTD_SUFFIX  ".jsonl.zst"
-#define ZSTD_LEVEL   1 /* Higher levels take more processor time from clients than they save. */
+#define ZSTD_LEVEL   1 /* Higher levels cost clients too much CPU time for what they save. */
 #define WRITE_BYTES  (1u << 20)
 
 struct writer {
     struct image_making *making;
     struct error *error;
     int fd;
-    ZSTD_CCtx *zstd;    /* NULL: the file is plain. */
-    XXH3_state_t *hash; /* Of the file's bytes, which differ between versions of zstd. */
+    ZSTD_CCtx *zstd; /* NULL if the file is not compressed. */
+    /* Hashes the output bytes, because different zstd versions compress the same text
+     * differently. */
+    XXH3_state_t *hash;
     struct buffer out;
     uint64_t written;
 };
@@ -144,8 +146,8 @@ enum status image_spool_write_export(struct image_making *making, struct image_s
             ZSTD_CCtx_setParameter(writer.zstd, ZSTD_c_compressionLevel, ZSTD_LEVEL)));
     }
     status = write_file(&writer, spool);
-    (void)ZSTD_freeCCtx(writer.zstd);  /* Always 0. */
-    (void)XXH3_freeState(writer.hash); /* Always XXH_OK. */
+    (void)ZSTD_freeCCtx(writer.zstd);  /* Always returns 0. */
+    (void)XXH3_freeState(writer.hash); /* Always returns XXH_OK. */
     buffer_close(&writer.out);
     return status;
 }

@@ -1,4 +1,4 @@
-/* The spools' directory, and the disk space of the files in it. */
+/* Manages the spool directory, and accounts for the disk space of its files. */
 #include "storage/snapshot/image_spool_private.h"
 
 #include <dirent.h>
@@ -10,7 +10,8 @@
 #include "base/os/clock.h"
 #include "base/os/files.h"
 
-/* Some file systems free the space of a removed file only with their next commit. */
+/* How long a deleted file still counts as using space. Some file systems free it only with their
+ * next commit. */
 #define FREEING_MS       30000u
 #define STAT_BLOCK_BYTES 512u
 
@@ -34,10 +35,10 @@ enum status image_spools_prepare_directory(const char *path, const char *prefix,
     if (directory == NULL || rv != 0) {
         rv = errno;
         (void)error_set(error, status_from_errno(rv), "could not empty \"%s\": %s", path,
-                        strerror(rv)); /* Returned below. */
+                        strerror(rv)); /* The status is returned below. */
     }
     if (directory != NULL) {
-        (void)closedir(directory); /* Only read. */
+        (void)closedir(directory); /* The directory was only read. */
     }
     return rv == 0 ? STATUS_OK : status_from_errno(rv);
 }
@@ -47,7 +48,7 @@ uint64_t image_spools_free_bytes(const struct image_spools *spools)
     struct files_space space;
 
     if (files_space(spools->directory, &space, NULL) != STATUS_OK) {
-        return UINT64_MAX; /* Writing to the directory reports the error. */
+        return UINT64_MAX; /* A later write to the directory will report the error. */
     }
     return space.free_bytes;
 }
@@ -59,7 +60,8 @@ uint64_t image_spools_spare_bytes(const struct image_spools *spools)
     return bytes > spools->options.reserve_bytes ? bytes - spools->options.reserve_bytes : 0;
 }
 
-/* A directory that cannot be read counts as empty, so that the callers use the real free space. */
+/* Sum the disk usage of the spool files. An unreadable directory counts as empty, so that callers
+ * rely on the actual free space. */
 static uint64_t listed_bytes(const struct image_spools *spools)
 {
     DIR *directory = opendir(spools->directory);
@@ -77,11 +79,12 @@ static uint64_t listed_bytes(const struct image_spools *spools)
             bytes += (uint64_t)facts.st_blocks * STAT_BLOCK_BYTES;
         }
     }
-    (void)closedir(directory); /* Only read. */
+    (void)closedir(directory); /* The directory was only read. */
     return bytes;
 }
 
-/* The directory comes first, so that a file that is removed meanwhile is not missed. */
+/* Scan the directory before the recent removals, so that a file removed in between is not
+ * missed. */
 uint64_t image_spools_disk_bytes(struct image_spools *spools)
 {
     uint64_t bytes = listed_bytes(spools);
@@ -109,7 +112,7 @@ void image_spool_release_file(struct image_spool *spool)
     (void)unlink(spool->path); /* If this fails, the next start removes the file. */
     image_file_close(spool->file);
     if (spool->download_fd >= 0) {
-        (void)close(spool->download_fd); /* Only read. */
+        (void)close(spool->download_fd); /* The file was only read. */
     }
     free(spool->path);
     free(spool);
