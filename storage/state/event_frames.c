@@ -4,11 +4,11 @@
 
 #include "base/core/shortage.h"
 
-/* A buffer that has held more than this is not kept for the next reader. */
+/* event_decompressor_shrink() frees a buffer that has held more than this. */
 #define KEPT_BYTES (256u << 10)
 
-/* Take the next frame from @rest. The last frame is all that is left, so that bytes after it are
- * noticed. */
+/* Split the next frame off @rest. The last frame includes all remaining bytes, so that trailing
+ * garbage makes decompression fail. */
 static enum status next_frame(struct slice *rest, bool is_last, struct slice *frame)
 {
     size_t size = is_last ? rest->size : ZSTD_findFrameCompressedSize(rest->data, rest->size);
@@ -21,7 +21,7 @@ static enum status next_frame(struct slice *rest, bool is_last, struct slice *fr
     return STATUS_OK;
 }
 
-/* Append the data of @frame, which must have exactly @size bytes. */
+/* Decompress @frame and append the result, which must be exactly @size bytes. */
 static enum status decompress_frame(struct event_decompressor *decompressor, struct slice frame,
                                     size_t size)
 {
@@ -33,7 +33,7 @@ static enum status decompress_frame(struct event_decompressor *decompressor, str
     if (decompressor->zstd == NULL) {
         shortage_exit("could not allocate memory to decompress an event");
     }
-    /* The code of an error is no size of a frame. */
+    /* A zstd error code never equals a valid size, so one comparison covers both failures. */
     return ZSTD_decompressDCtx(decompressor->zstd, place, size, frame.data, frame.size) == size
                ? STATUS_OK
                : STATUS_CORRUPT;
@@ -51,7 +51,7 @@ enum status event_decompress(struct event_decompressor *decompressor, struct eve
     end = size < frames.plain_bytes - offset ? offset + size : frames.plain_bytes;
     decompressor->is_large = decompressor->is_large || end - begin > KEPT_BYTES;
     buffer_clear(&decompressor->plain);
-    (void)buffer_reserve(&decompressor->plain, end - begin); /* The frames are appended there. */
+    (void)buffer_reserve(&decompressor->plain, end - begin); /* Filled by the loop below. */
     for (size_t at = 0; at < end; at += EVENT_FRAME_BYTES) {
         size_t left = frames.plain_bytes - at;
         bool is_last = left <= EVENT_FRAME_BYTES;
@@ -79,7 +79,7 @@ void event_decompressor_shrink(struct event_decompressor *decompressor)
 
 void event_decompressor_close(struct event_decompressor *decompressor)
 {
-    (void)ZSTD_freeDCtx(decompressor->zstd); /* Always 0. */
+    (void)ZSTD_freeDCtx(decompressor->zstd); /* Always returns 0. */
     buffer_close(&decompressor->plain);
     *decompressor = (struct event_decompressor){.zstd = NULL};
 }

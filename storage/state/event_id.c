@@ -14,8 +14,9 @@ static const struct row_field event_id_fields[] = {
 };
 static const struct row_format event_id_format = ROW_FORMAT(event_id_fields);
 
-/* From FEATURE_LEVEL_COMPRESSED_EVENTS on, an id is stored as this byte, seq and its distances to
- * first_seq and last_seq as varints, u8 session_created and the hash. Version 1 is the row. */
+/* The version byte of the short encoding, used from FEATURE_LEVEL_COMPRESSED_EVENTS on. It is
+ * followed by three varints (seq, and its distances to first_seq and last_seq), u8 session_created
+ * and the hash. Version 1 is event_id_format. */
 #define EVENT_ID_SHORT 2
 
 static void encode_event_id(const struct event_id *known, unsigned feature_level,
@@ -118,7 +119,9 @@ enum status event_id_detach(struct txn *txn, uint64_t session, struct slice id,
     }
     status = txn_get(txn, key_slice(&ordered), &payload);
     if (status != STATUS_OK) {
-        return status == STATUS_NOT_FOUND ? STATUS_OK : status; /* It is of an earlier level. */
+        /* If the time-ordered record is missing, an earlier feature level stored the id under its
+         * session. */
+        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
     if (!session_is_gone) {
         struct key key = key_event_id(session, id);
@@ -142,8 +145,8 @@ enum status event_id_purge(struct txn *txn, uint64_t session, uint32_t *budget)
         if (status != STATUS_OK) {
             break;
         }
-        CHECK(found.size <= sizeof key.data);     /* LMDB holds none that is longer. */
-        memcpy(key.data, found.data, found.size); /* It lies in the map, which changes. */
+        CHECK(found.size <= sizeof key.data);     /* No stored key is longer. */
+        memcpy(key.data, found.data, found.size); /* The delete may invalidate @found. */
         key.size = found.size;
         status = txn_delete(txn, key_slice(&key));
         if (status == STATUS_OK) {

@@ -1,9 +1,10 @@
-/* What is remembered of the id of an event, until its session is gone.
+/* The record kept for each event id until the event's session is removed.
  *
- * An id is stored under its session, which costs each append a page of its own. So from
- * FEATURE_LEVEL_ORDERED_EVENT_IDS on, a UUID of version 7 is stored in the order of time instead,
- * beside those of other sessions. Only its event leads to such a record. When a trim or a rewind
- * deletes the event, the record moves to its session. Statuses are those of store.h. */
+ * By default, an id is keyed by its session, so each append dirties a separate page. Therefore,
+ * from FEATURE_LEVEL_ORDERED_EVENT_IDS on, version 7 UUIDs are keyed in time order instead, across
+ * all sessions. Such a record cannot be listed by session, only found through its event. So when a
+ * trim or rewind deletes the event, the record is moved under its session. For errors, see
+ * store.h. */
 #ifndef HOLDFAST_STORAGE_EVENT_ID_H
 #define HOLDFAST_STORAGE_EVENT_ID_H
 
@@ -11,35 +12,38 @@
 
 struct event_id {
     uint64_t seq;
-    /* Of its append: */
+    /* The seq range of the append that wrote the event, and whether it created the session. */
     uint64_t first_seq;
     uint64_t last_seq;
     bool session_created;
-    uint64_t hash[2]; /* Of type and data. */
+    uint64_t hash[2]; /* Hash of the event's type and data. */
 };
 
-/* @session: its object id, as in all of these. STATUS_NOT_FOUND. */
+/* Read the record of @id, or return STATUS_NOT_FOUND. Here and below, @session is the session's
+ * object id. */
 MUST_USE enum status event_id_read(struct txn *txn, uint64_t session, struct slice id,
                                    struct event_id *known);
 
 struct key;
 
-/* The key of @id in time order. False: it is not a UUID of version 7 in lower case. */
+/* Build the time-ordered key of @id. Returns false unless @id is a lower-case version 7 UUID. */
 bool event_id_ordered_key(uint64_t session, struct slice id, struct key *key);
 
-/* Store an id that the session does not have. Uses execution->row. */
+/* Store the record of @id; the caller checks for duplicates. Overwrites execution->row. */
 MUST_USE enum status event_id_add(struct execution *execution, uint64_t session, struct slice id,
                                   const struct event_id *known);
 
-/* The same for an imported id whose event is no longer in the log. */
+/* Like event_id_add(), for an imported id whose event no longer exists: always keyed by session. */
 MUST_USE enum status event_id_add_detached(struct execution *execution, uint64_t session,
                                            struct slice id, const struct event_id *known);
 
-/* The event with @id, which may be empty, is being deleted. */
+/* Call when deleting the event with @id, which may be empty. Moves a time-ordered record under its
+ * session, or deletes it if @session_is_gone. */
 MUST_USE enum status event_id_detach(struct txn *txn, uint64_t session, struct slice id,
                                      bool session_is_gone);
 
-/* Delete up to *@budget ids of a session that is gone, after its events, and lower the budget. */
+/* Delete up to *@budget ids of a removed session, and subtract them from *@budget. The session's
+ * events must be purged first. */
 MUST_USE enum status event_id_purge(struct txn *txn, uint64_t session, uint32_t *budget);
 
 #endif

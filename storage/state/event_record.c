@@ -59,5 +59,5 @@ enum status event_record_decode(uint64_t seq, struct slice payload, struct event
         return decode_short(seq, &reader, record);
     }
     record->plain_bytes = 0;
-    return event_row_decode(payload, &record->row); /* It refuses all other versions. */
+    return event_row_decode(payload, &record->row); /* Rejects unknown versions. */
 }

@@ -1,4 +1,4 @@
-/* How the state stores an event from FEATURE_LEVEL_COMPRESSED_EVENTS on:
+/* The stored format of an event from FEATURE_LEVEL_COMPRESSED_EVENTS on:
  *
  *   u8 2
  *   varint time of creation, distance to the previous event, log_count, log_bytes
@@ -6,16 +6,16 @@
  *   varint plain size of the data; 0: it is not compressed
  *   the data or its frames (event_frames.h), up to the end
  *
- * The event's number is in the key. Records that begin with 1 are an event_row. They were written
- * at an earlier level, and stay as they are. Pure, any thread. */
+ * The event's seq is in the key. A record whose first byte is 1 is an event_row from an earlier
+ * feature level, and is never converted. Pure functions, callable from any thread. */
 #ifndef HOLDFAST_STORAGE_EVENT_RECORD_H
 #define HOLDFAST_STORAGE_EVENT_RECORD_H
 
 #include "storage/schema/rows.h"
 
 struct event_record {
-    struct event_row row; /* Its data is as it is stored. */
-    uint32_t plain_bytes; /* Of the data if it is compressed, else 0. */
+    struct event_row row; /* row.data is in stored form, possibly compressed. */
+    uint32_t plain_bytes; /* Uncompressed size of the data; 0 if it is not compressed. */
 };
 
 /* The size of the data as clients see it. */
@@ -24,12 +24,13 @@ static inline size_t event_record_data_bytes(const struct event_record *record)
     return record->plain_bytes > 0 ? record->plain_bytes : record->row.data.size;
 }
 
-/* Append the payload of @record. @feature_level: of the cluster (feature.h), as all nodes must
- * store the same. */
+/* Append the encoded @record. @feature_level is the cluster's (feature.h), because all nodes must
+ * store identical bytes. */
 void event_record_encode(const struct event_record *record, unsigned feature_level,
                          struct buffer *payload);
 
-/* @seq: from the key. @record borrows from @payload. STATUS_CORRUPT, STATUS_UNSUPPORTED. */
+/* Decode @payload; @seq comes from the record's key. @record borrows from @payload. Errors:
+ * STATUS_CORRUPT, STATUS_UNSUPPORTED. */
 MUST_USE enum status event_record_decode(uint64_t seq, struct slice payload,
                                          struct event_record *record);
 

@@ -1,30 +1,32 @@
-/* The record of a namespace's last import (storage/import), and what ends an import from outside:
- * an idle hour, an erasure, or the deletion of the namespace.
+/* The record of a namespace's latest import (storage/import), and the external events that end an
+ * import: an hour of inactivity, an erasure, or the deletion of the namespace.
  *
- * A running import has an entry in the queue of what is due. Only the apply thread writes. Statuses
- * are those of store.h. */
+ * A running import has an entry in the expiry queue. Only the apply thread writes. For errors, see
+ * store.h. */
 #ifndef HOLDFAST_STORAGE_IMPORT_PROGRESS_H
 #define HOLDFAST_STORAGE_IMPORT_PROGRESS_H
 
 #include "storage/schema/import/rows.h"
 #include "storage/state/execution.h"
 
-/* @row borrows from @txn. STATUS_NOT_FOUND: the namespace has had no import. Any thread. */
+/* Read the namespace's latest import; STATUS_NOT_FOUND if it never had one. @row borrows from @txn.
+ * Callable from any thread. */
 MUST_USE enum status import_read(struct txn *txn, uint64_t namespace_id, struct import_row *row);
 
-/* Write @row with the entry's time over @was, which is NULL if there is no record. Leaves the
- * encoded row in execution->row. */
+/* Set row->updated_at_ms to the log entry's time, and store @row. @was is the previous row, or NULL
+ * if there is none. Leaves the encoded row in execution->row. */
 MUST_USE enum status import_save(struct execution *execution, uint64_t namespace_id,
                                  const struct import_row *was, struct import_row *row);
 
-/* Queue the events of @row that have no session for purging, and forget them. Saves nothing. */
+/* Discard the imported events whose session has not been stored: queue them for purging, and count
+ * them as skipped in @row. Does not save @row. */
 MUST_USE enum status import_drop_log(struct txn *txn, struct import_row *row);
 
-/* If an import of the namespace is running, end it with the status @why. Uses execution->row. */
+/* If the namespace has a running import, end it with the status @why. Overwrites execution->row. */
 MUST_USE enum status import_discard(struct execution *execution, uint64_t namespace_id,
                                     enum import_status why);
 
-/* Upkeep; see noun.h. An import has no name. */
+/* Maintenance callbacks; see noun.h. @name is unused. */
 MUST_USE enum status import_expire(struct execution *execution, uint64_t namespace_id,
                                    struct slice name, uint32_t *budget);
 MUST_USE enum status import_abandon(struct execution *execution, uint64_t namespace_id,

@@ -4,12 +4,12 @@
 #include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 
-#define VERSION_ROW   1 /* An item_row. */
+#define VERSION_ROW   1 /* The record is an encoded item_row. */
 #define VERSION_SHORT 2
 
-/* Stored: never change a number. */
-#define FLAG_BYTES   1u /* CONTENT_BYTES */
-#define FLAG_TYPE    2u /* The content type is not the usual one. */
+/* These flags are stored: never change their values. */
+#define FLAG_BYTES   1u /* The content is CONTENT_BYTES, not JSON. */
+#define FLAG_TYPE    2u /* The content type is not the default, so it is stored. */
 #define FLAG_USER    4u
 #define FLAG_EXPIRES 8u
 #define FLAGS        (FLAG_BYTES | FLAG_TYPE | FLAG_USER | FLAG_EXPIRES)
@@ -110,7 +110,7 @@ enum status item_read(struct txn *txn, uint64_t namespace_id, struct slice key,
 
     if (status == STATUS_OK) {
         status = item_record_decode(key_slice(&place), payload, &decoded);
-        decoded.key = key; /* @place ends here. */
+        decoded.key = key; /* The decoded key may point into @place, a local variable. */
     }
     if (status == STATUS_OK) {
         *row = decoded;

@@ -1,5 +1,5 @@
-/* How the state stores an item: with nothing that its key or its content tell, and numbers as short
- * as they are, since a state consists of millions of them.
+/* The stored format of an item. A state can hold millions of items, so the format uses varints and
+ * omits whatever can be derived from the key or the content:
  *
  *   u8 2, u8 flags (item_record.c)
  *   varint revision, time of creation, time from then to the last update
@@ -7,23 +7,25 @@
  *   if the flags say so: varint time to live, time of expiry
  *   the value, up to the end
  *
- * Records that begin with 1 are an item_row. They were written at feature level 1, and stay as they
- * are until their item changes. Any thread. */
+ * A record whose first byte is 1 is an item_row written at feature level 1. It keeps that format
+ * until the item changes. Callable from any thread. */
 #ifndef HOLDFAST_STORAGE_ITEM_RECORD_H
 #define HOLDFAST_STORAGE_ITEM_RECORD_H
 
 #include "storage/kv/store.h"
 #include "storage/schema/rows.h"
 
-/* Append the payload of the record of @row. @feature_level: of the cluster (feature.h), as all
- * nodes must store the same. */
+/* Append the encoded @row. @feature_level is the cluster's (feature.h), because all nodes must
+ * store identical bytes. */
 void item_record_encode(const struct item_row *row, unsigned feature_level, struct buffer *payload);
 
-/* @key: of the record (key_item()). @row borrows from both. STATUS_CORRUPT, STATUS_UNSUPPORTED. */
+/* Decode a record; @key is its full key, from key_item(). @row borrows from @key and @payload.
+ * Errors: STATUS_CORRUPT, STATUS_UNSUPPORTED. */
 MUST_USE enum status item_record_decode(struct slice key, struct slice payload,
                                         struct item_row *row);
 
-/* The item, expired or not; borrows from @txn and @key. STATUS_NOT_FOUND. */
+/* Read an item, even an expired one, or return STATUS_NOT_FOUND. @row borrows from @txn
+ * and @key. */
 MUST_USE enum status item_read(struct txn *txn, uint64_t namespace_id, struct slice key,
                                struct item_row *row);
 

@@ -7,10 +7,10 @@
 #include "storage/json/patch.h"
 #include "storage/schema/feature.h"
 
-/* --- Text into text --- */
+/* --- Streaming merge, without a tree of the target --- */
 
-/* The target is read once, and the result is written meanwhile. Members keep their place, and new
- * ones follow in the order of the patch. */
+/* The result is written during a single pass over the target. Existing members keep their order,
+ * and new ones follow in the order of the patch. */
 struct merger {
     struct jsontext target;
     struct patch patch;
@@ -18,7 +18,7 @@ struct merger {
     struct buffer *merged;
 };
 
-/* Begin a member of the object whose members begin at @start. */
+/* Write a member's name, after a comma if needed. @start is the offset after the object's "{". */
 static void write_name(struct buffer *merged, size_t start, struct slice name)
 {
     if (merged->size > start) {
@@ -30,7 +30,7 @@ static void write_name(struct buffer *merged, size_t start, struct slice name)
 
 static void write_new(struct patch_member *change, struct buffer *merged);
 
-/* End an object with the members of @change that the target did not have. */
+/* Append the members of @change that the target did not have, and close the object. */
 static void end_object(struct patch_member *change, size_t start, struct buffer *merged)
 {
     for (struct patch_member *member = change + 1; member < patch_after(change);
@@ -43,7 +43,7 @@ static void end_object(struct patch_member *change, size_t start, struct buffer 
     buffer_append_byte(merged, '}');
 }
 
-/* @change, where the target has nothing to merge it with. */
+/* Write the value of @change when the target has nothing to merge it with. */
 static void write_new(struct patch_member *change, struct buffer *merged)
 {
     if (patch_is_object(change)) {
@@ -54,8 +54,8 @@ static void write_new(struct patch_member *change, struct buffer *merged)
     }
 }
 
-/* The next value of the target, changed by @change. Calls itself for what is inside, and
- * jsontext_enter() limits how deep. */
+/* Apply @change to the next value of the target, and write the result. Recursive; jsontext_enter()
+ * limits the depth. */
 static void merge_value(struct merger *merger, struct patch_member *change)
 {
     struct jsontext *target = &merger->target;
@@ -64,7 +64,7 @@ static void merge_value(struct merger *merger, struct patch_member *change)
     size_t start;
 
     if (!patch_is_object(change) || jsontext_peek(target) != '{') {
-        (void)jsontext_skip(target); /* It is replaced. */
+        (void)jsontext_skip(target); /* The patch replaces this value. */
         write_new(change, merger->merged);
         return;
     }
@@ -79,7 +79,8 @@ static void merge_value(struct merger *merger, struct patch_member *change)
             write_name(merger->merged, start, key);
             buffer_append_slice(merger->merged, jsontext_take(target, &merger->scratch));
         } else if (member->is_merged || patch_is_null(member)) {
-            /* It is removed; or the target has the name twice, and will be refused. */
+            /* Either the patch removes the member, or it is a duplicate name, for which the reader
+             * will reject the target. */
             (void)jsontext_skip(target);
         } else {
             member->is_merged = true;
@@ -104,12 +105,12 @@ enum status merge_patch_text(struct slice target, struct slice patch, struct buf
     buffer_close(&merger.scratch);
     if (jsontext_finish(&merger.target, NULL) != STATUS_OK) {
         merged->size = size_before;
-        return STATUS_CORRUPT; /* It was JSON when it was stored. */
+        return STATUS_CORRUPT; /* The target was valid JSON when it was stored. */
     }
     return STATUS_OK;
 }
 
-/* --- As the programs of the first feature level merge --- */
+/* --- Tree-based merge, as done at feature level 1 --- */
 
 static enum status merge_trees(struct slice target, struct slice patch, struct buffer *merged)
 {
@@ -118,7 +119,7 @@ static enum status merge_trees(struct slice target, struct slice patch, struct b
     enum status status = document_parse(target, &target_tree, NULL);
 
     if (status != STATUS_OK) {
-        return STATUS_CORRUPT; /* It was JSON when it was stored. */
+        return STATUS_CORRUPT; /* The target was valid JSON when it was stored. */
     }
     status = document_parse(patch, &patch_tree, NULL);
     if (status == STATUS_OK) {
@@ -145,8 +146,8 @@ enum status merge_patch(struct txn *txn, struct slice target, struct slice patch
     if (level >= JSONTEXT_LEVEL) {
         status = merge_patch_text(target, patch, merged);
     }
-    /* Below that level, items were stored that jansson takes for JSON: it passes over zero bytes.
-     */
+    /* Use jansson below JSONTEXT_LEVEL, and also if the target was rejected above: items stored
+     * below that level may contain NUL bytes, which jansson skips. */
     return status == STATUS_CORRUPT ? merge_trees(target, patch, merged) : status;
 }
 

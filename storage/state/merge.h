@@ -1,32 +1,34 @@
-/* Merge patches (RFC 7396) of documents that are stored as text: what a patch does not change keeps
- * its digits and escapes, and so does what it brings. */
+/* Applies merge patches (RFC 7396) to documents that are stored as JSON text. Numbers keep all
+ * their digits and strings their exact contents, in both the target and the patch. */
 #ifndef HOLDFAST_STORAGE_MERGE_H
 #define HOLDFAST_STORAGE_MERGE_H
 
 #include "base/core/buffer.h"
 #include "storage/kv/store.h"
 
-/* Append @target, changed by @patch, as compact JSON. Nodes must agree on every byte, so a cluster
- * below JSONTEXT_LEVEL, which @txn tells, merges as its oldest programs do: they parse the numbers.
+/* Apply @patch to @target, and append the result as compact JSON. All nodes must produce identical
+ * bytes, so while the feature level in @txn is below JSONTEXT_LEVEL, this merges like the oldest
+ * release, which parses and reformats numbers.
  *
- * STATUS_CORRUPT: the target is not JSON. STATUS_INVALID: the patch is not. */
+ * Returns STATUS_CORRUPT if the target is not JSON, or STATUS_INVALID if the patch is not. */
 MUST_USE enum status merge_patch(struct txn *txn, struct slice target, struct slice patch,
                                  struct buffer *merged);
 
-/* The same at JSONTEXT_LEVEL, in one pass over the target and without a tree of it. */
+/* The merge that merge_patch() uses from JSONTEXT_LEVEL on: one pass, no tree of the target. */
 MUST_USE enum status merge_patch_text(struct slice target, struct slice patch,
                                       struct buffer *merged);
 
-/* document_check_metadata() for @text, in bounded memory. */
+/* Like document_check_metadata(), but takes JSON text and uses bounded memory. */
 MUST_USE enum status merge_check_metadata(struct slice text, struct buffer *pointer,
                                           struct error *error);
 
-/* The same for what @patch adds. It may remove any number of names. */
+/* Like merge_check_metadata(), for the members that @patch sets. It may remove any number. */
 MUST_USE enum status merge_check_metadata_patch(struct slice patch, struct buffer *pointer,
                                                 struct error *error);
 
-/* merge_patch() for metadata, of which the result must be as document_check_metadata() says.
- * STATUS_INVALID: it is not, and the place is appended to @pointer; or the patch is not JSON. */
+/* merge_patch(), followed by merge_check_metadata() on the result. Returns STATUS_INVALID if the
+ * patch is not JSON, or if the result is invalid; the error's JSON pointer is then appended
+ * to @pointer. */
 MUST_USE enum status merge_metadata(struct txn *txn, struct slice target, struct slice patch,
                                     struct buffer *merged, struct buffer *pointer);
 

@@ -1,5 +1,5 @@
-/* The metadata of a document: an object of a few strings, which clients replace or patch. Only the
- * apply thread. */
+/* A document's metadata: a small JSON object of strings, which clients replace or patch. Apply
+ * thread only. */
 #ifndef HOLDFAST_STORAGE_METADATA_H
 #define HOLDFAST_STORAGE_METADATA_H
 
@@ -7,8 +7,9 @@
 
 #define METADATA_EMPTY "{}"
 
-/* Append to @text what becomes of @stored by the merge patch @patch. Sets the refusal in @result if
- * that is no metadata; it borrows from execution->row. STATUS_CORRUPT: @stored is not JSON. */
+/* Apply the merge patch @patch to @stored, and append the result to @text. If that is not valid
+ * metadata, set a rejection in @result, which borrows from execution->row. Returns STATUS_CORRUPT
+ * if @stored is not JSON. */
 MUST_USE enum status metadata_merge(struct execution *execution, struct slice stored,
                                     struct slice patch, struct buffer *text,
                                     struct operation_result *result);

@@ -11,7 +11,8 @@ uint64_t quota_room_for_tasks(const struct execution *execution)
     return limit > tasks ? limit - tasks : 0;
 }
 
-/* Bytes come with what ends tasks, too, which is never refused. */
+/* True if @command has an operation that the byte quota can reject. Ending a task can add bytes
+ * too, but is exempt. */
 static bool adds_bytes(const struct command *command)
 {
     for (uint32_t i = 0; i < command->n_operations; i++) {
@@ -31,7 +32,8 @@ static bool is_exceeded(enum quota quota, const struct execution *execution,
     return limit != 0 && now > limit && now > quota_used(quota, before);
 }
 
-/* A poll that completes tasks is never refused; another one reads the payloads that it gets. */
+/* True if the quota on stored responses applies to @command. It applies to a poll, whose response
+ * has the payloads of the tasks handed out, unless the poll also completes tasks. */
 static bool adds_or_reads(const struct command *command)
 {
     const struct operation *first = &command->operations[0];

@@ -1,29 +1,28 @@
-/* Checks a command against the quotas of its namespace (storage/schema/quota.h). Only the apply
- * thread. */
+/* Checks a command against its namespace's quotas (storage/schema/quota.h). Apply thread only. */
 #ifndef HOLDFAST_STORAGE_QUOTA_CHECK_H
 #define HOLDFAST_STORAGE_QUOTA_CHECK_H
 
 #include "storage/state/execution.h"
 
-/* What an answer counts for in answer_bytes. It is subtracted a day later, so this never changes.
- */
+/* The size that a stored idempotent response adds to answer_bytes. Never change the formula: the
+ * same amount is subtracted when the response expires a day later. */
 static inline uint64_t quota_answer_bytes(struct slice key, size_t result_bytes)
 {
-    const uint64_t overhead_bytes = 128; /* The record, and its place in the queue of expiry. */
+    const uint64_t overhead_bytes = 128; /* For the record and its expiry queue entry. */
 
     return overhead_bytes + key.size + result_bytes;
 }
 
-/* How many more tasks may be unfinished in the namespace. */
+/* How many more unfinished tasks the namespace's quota allows; UINT64_MAX if it has none. */
 uint64_t quota_room_for_tasks(const struct execution *execution);
 
-/* Does an answer that counts @answer_bytes fit into QUOTA_ANSWER_BYTES? 0: none is stored. */
+/* True if a response of @answer_bytes fits in QUOTA_ANSWER_BYTES. Pass 0 if none is stored. */
 bool quota_has_room_for_answer(const struct execution *execution, uint64_t answer_bytes);
 
-/* @command was executed in a namespace that had @before, and its answer counts @answer_bytes.
- * True if it has to be undone, for the reason in @result: the namespace has more than it may, and
- * more than before, or has no room to keep the answer. What ends tasks is not refused for its
- * bytes. @result borrows from execution->row. */
+/* Call after executing @command. @before has the namespace's earlier counters, and @answer_bytes
+ * the size of the response to store. Returns true if the command must be rolled back: it raised
+ * usage and left it above a quota, or its response does not fit. The byte quotas never reject a
+ * command that only ends tasks. The reason is set in @result, which borrows from execution->row. */
 bool quota_refuses(struct execution *execution, const struct command *command,
                    const struct namespace_counters *before, uint64_t answer_bytes,
                    struct operation_result *result);
