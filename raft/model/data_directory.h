@@ -1,4 +1,4 @@
-/* The table of everything that a data directory can contain. Pure. */
+/* The table of all files and folders that a data directory can contain. No I/O. */
 #ifndef HOLDFAST_RAFT_DATA_DIRECTORY_H
 #define HOLDFAST_RAFT_DATA_DIRECTORY_H
 
@@ -7,39 +7,39 @@
 
 #include "base/core/error.h"
 
-/* What a repair fetches again (raft/repair/README.md). */
+/* The part of a data directory that a repair fetches again (raft/repair/README.md). */
 enum data_part { DATA_PART_NONE, DATA_PART_STATE, DATA_PART_LOG };
 
-/* The marks "damaged", "diverged" and "doubt" have a reason, and may name a part on a second line:
- * "part=state" or "part=log". */
+/* The contents of a marker file: "damaged", "diverged" or "doubt". Its first line is the reason.
+ * An optional second line is "part=state" or "part=log". */
 struct data_mark {
     bool is_set;
     enum data_part part;
     char reason[ERROR_MAX_TEXT]; /* Printable ASCII. */
 };
 
-/* A temporary member deletes it at each start, and refuses a permanent member's directory with it.
- */
+/* A temporary member deletes the entry at each start. If the entry exists in a directory that is
+ * not marked as temporary, the member refuses to start. */
 #define DATA_WIPED 1U
-/* A directory with only such entries is empty enough for a restore. */
+/* A directory that contains only entries with this flag counts as empty for a restore. */
 #define DATA_IGNORED 2U
-/* It stays in place when the node is replaced (replacement.h), as ignored and unknown entries do.
- */
+/* The entry is not moved aside when the node is replaced (replacement.h). Nor are DATA_IGNORED
+ * entries and unknown files. */
 #define DATA_STAYS 4U
 
 struct data_entry {
-    const char *path;    /* "/NAME". With a "*", it matches several, and is not wiped. */
-    enum data_part part; /* It is set aside with this part. */
+    const char *path;    /* "/NAME". May be a pattern with "*", unless DATA_WIPED is set. */
+    enum data_part part; /* A repair of this part moves the entry aside. */
     unsigned flags;
 };
 
-/* It ends with a NULL path. */
+/* Terminated by an entry with a NULL path. */
 extern const struct data_entry data_entries[];
 
-/* The entry that a file or directory with this @name is; NULL: Holdfast creates none. */
+/* Return the entry that matches the file name @name, or NULL if Holdfast creates no such file. */
 const struct data_entry *data_directory_find(const char *name);
 
-/* "state", "log", or "" for DATA_PART_NONE. */
+/* Return "state" or "log", or "" for DATA_PART_NONE. */
 const char *data_part_name(enum data_part part);
 
 #endif

@@ -10,24 +10,24 @@
 
 #define PLACES 4096u
 
-/* Members tell each other of all drafts at once (drafts.h), each in so many bytes beside its names.
- * That counts this often, so that the news of a full table is an eighth of what it may hold, and
- * many small drafts do not fill the connections. */
+/* Members announce all their drafts at once (drafts.h), in NEWS_BYTES plus the ids for each. A
+ * draft is charged NEWS_WEIGHT times that size, so the announcements of a full table take at most
+ * an eighth of its limit, and many small drafts cannot flood the connections. */
 #define NEWS_BYTES  64u
 #define NEWS_WEIGHT 8u
 
-/* In fractions of the table's limit: the growth that starts a sweep, and the most excess. */
+/* As fractions of the table's limit: the growth that starts a sweep, and the maximum overshoot. */
 #define SWEEP_DIVISOR  16u
 #define EXCESS_DIVISOR 4u
-#define SWEEP_STEP     256u /* Drafts for one call of draft_table_sweep(). */
+#define SWEEP_STEP     256u /* Drafts checked per call of draft_table_sweep(). */
 
 struct entry {
     struct link place;
-    struct link age;   /* In the order of changes. */
-    struct link stage; /* In live, unswept or finished. */
+    struct link age;   /* In the table's @ages, which is ordered by last change. */
+    struct link stage; /* In the table's @live, @unswept or @finished. */
     bool is_finished;
-    struct session *session; /* NULL: its event was appended, so followers skip it. */
-    struct draft draft;      /* Its slices borrow from below. */
+    struct session *session; /* NULL if draft_table_hide() has hidden the draft. */
+    struct draft draft;      /* Its slices point into the fields below. */
     struct buffer parts;
     uint8_t task_id[LIMIT_ID_BYTES];
     uint8_t names[];
@@ -35,34 +35,34 @@ struct entry {
 
 struct slot {
     uint64_t change;
-    struct entry *entry; /* NULL: it has changed again, or is gone. */
+    struct entry *entry; /* NULL if the draft has since changed, or was hidden or removed. */
 };
 
-/* The drafts of one session in the order of their changes. They are in an array, so that a follower
- * finds its position by a binary search. */
+/* The drafts of one session, ordered by last change. They are kept in an array, so that a reader
+ * can find its position by binary search. */
 struct session {
     struct link place;
-    struct draft_key key; /* Without an id; it borrows from below. */
+    struct draft_key key; /* key.id is empty, and key.session_id points into @name. */
     struct slot *slots;
     size_t n_slots;
-    size_t n_entries; /* At least half of the slots have one. */
+    size_t n_entries; /* Slots with an entry: at least half of @n_slots. */
     size_t capacity;
     uint8_t name[];
 };
 
 struct draft_table {
     size_t most_bytes;
-    pthread_mutex_t mutex; /* The consensus thread reads entries without it. */
+    pthread_mutex_t mutex; /* The consensus thread may read entries without locking. */
     size_t bytes;
     uint64_t n_changes;
-    uint64_t notified; /* What n_changes was at the last draft_table_notify(). */
-    uint64_t released; /* The highest change of an entry that is gone. */
+    uint64_t notified; /* The value of @n_changes at the last draft_table_notify(). */
+    uint64_t released; /* The highest change number among the freed entries. */
     struct queue ages;
     struct queue live;
-    struct queue unswept; /* Live ones that the current sweep has not reached. */
+    struct queue unswept; /* Live drafts that the current sweep has not checked yet. */
     struct queue finished;
-    size_t new_bytes;   /* Added since the last sweep began. */
-    size_t sweep_bytes; /* What new_bytes was then; 0 after that sweep. */
+    size_t new_bytes;   /* Bytes added since the last sweep began. */
+    size_t sweep_bytes; /* @new_bytes when the current sweep began; 0 between sweeps. */
     struct queue listeners;
     struct queue places[PLACES];
     struct queue session_places[PLACES];
@@ -218,7 +218,7 @@ static void leave_session(struct entry *entry)
     }
 }
 
-/* @entry has the newest change. */
+/* Append @entry to its session's slots. @entry must have the table's newest change. */
 static void enter_session(struct draft_table *table, struct entry *entry)
 {
     struct session *session = find_session(table, &entry->draft.key);
@@ -274,7 +274,7 @@ static struct entry *add(struct draft_table *table, const struct draft_key *key)
     entry->draft.key = *key;
     entry->draft.key.session_id = slice_of(entry->names, key->session_id.size);
     entry->draft.key.id = slice_of(entry->names + key->session_id.size, key->id.size);
-    queue_push_front(place_of(table, key), &entry->place); /* Old ones are rarely looked up. */
+    queue_push_front(place_of(table, key), &entry->place); /* Old drafts are rarely looked up. */
     queue_push(&table->live, &entry->stage);
     queue_push(&table->ages, &entry->age);
     table->bytes += size_of(entry);
@@ -357,7 +357,8 @@ static void tell_listeners(struct draft_table *table)
     }
 }
 
-/* One that has parts stays for a while without them, so that listeners hear of it. */
+/* Remove a draft. If it has parts, an empty entry remains for a while, so that listeners see the
+ * removal. */
 static void drop(struct draft_table *table, struct entry *entry, uint64_t now_ms)
 {
     if (entry->draft.n_parts == 0) {
@@ -387,7 +388,7 @@ void draft_table_expire(struct draft_table *table, uint64_t now_ms)
     draft_table_notify(table);
 }
 
-/* Have all listeners heard of the last change of @entry? */
+/* True if all listeners have seen the last change of @entry. */
 static bool is_reported(const struct draft_table *table, const struct entry *entry)
 {
     const struct link *link = queue_first(&table->listeners);
@@ -399,7 +400,8 @@ static bool is_reported(const struct draft_table *table, const struct entry *ent
     return link == NULL;
 }
 
-/* The bytes above the limit that listeners may yet free without the loss of a live draft. */
+/* Return how many bytes the table may exceed its limit by, because a sweep may still free them
+ * without evicting a live draft. */
 static size_t allowed_excess(const struct draft_table *table)
 {
     size_t most = queue_is_empty(&table->listeners) ? 0 : table->most_bytes / EXCESS_DIVISOR;
@@ -408,7 +410,7 @@ static size_t allowed_excess(const struct draft_table *table)
     return unswept < most && queue_is_empty(&table->finished) ? unswept : most;
 }
 
-/* Evict drafts other than @written, which has the newest change. */
+/* Evict drafts while the table is too large. Never evicts @written, which has the newest change. */
 static void make_room(struct draft_table *table, const struct entry *written, uint64_t now_ms)
 {
     struct link *link = queue_first(&table->finished);
@@ -587,7 +589,7 @@ static struct slice copy_id(uint8_t room[LIMIT_ID_BYTES], struct slice id)
     return slice_of(room, id.size);
 }
 
-/* The table is locked, except while @is_finished runs; @entry may be freed meanwhile. */
+/* Called with the table locked. Unlocks it during @is_finished, so @entry may be freed then. */
 static void sweep_one(struct draft_table *table, struct entry *entry, draft_finished_cb is_finished,
                       void *data)
 {

@@ -45,7 +45,7 @@ static void add_cluster(json_t *root, const struct identity_cluster *cluster)
         json_t *member = member_to_json(&peer->member);
 
         CHECK(json_object_set_new(member, "role", json_string(role_names[peer->role])) == 0);
-        /* Another program chose the version. One that is not UTF-8 counts as unknown. */
+        /* The version string comes from a peer. If it is not valid UTF-8, store it as unknown. */
         CHECK(json_object_set_new(member, "version",
                                   json_string(utf8_is_valid(slice_of_string(peer->version))
                                                   ? peer->version
@@ -127,7 +127,7 @@ static bool identity_from_json(json_t *root, struct identity *identity)
     const char *name;
     json_t *members;
     int pending;
-    int joining = 0; /* Not there in what earlier versions wrote. */
+    int joining = 0; /* Optional: older versions did not write this field. */
     int has_log;
 
     if (json_unpack(root, "{s:s, s:s, s:s, s:b, s?b, s:b, s:o}", "cluster_id", &cluster_id,
@@ -188,14 +188,14 @@ static bool cluster_from_json(json_t *root, struct identity_cluster *cluster)
     return true;
 }
 
-/* One damaged name leaves the other two. */
+/* Tests three keys, so that damage to one key's name cannot disable the checksum test. */
 static bool should_have_checksum(const json_t *root)
 {
     return json_object_get(root, "checksum") != NULL || json_object_get(root, "level") != NULL ||
            json_object_get(root, "current_members") != NULL;
 }
 
-/* Takes the checksum out of @root. */
+/* Removes the "checksum" field from @root. */
 static bool has_valid_checksum(json_t *root)
 {
     const char *text = json_string_value(json_object_get(root, "checksum"));

@@ -1,7 +1,8 @@
-/* The text of the file DIR/identity: a JSON object.
+/* Encodes and decodes the file DIR/identity, which is a JSON object. No I/O.
  *
- * From feature level 5, it also has "level", "requires_token", "current_members" and "checksum":
- * XXH3-64, in hex, of the compact JSON of the other members, with sorted names. Pure. */
+ * From feature level 5, the object also has "level", "requires_token", "current_members" and
+ * "checksum". The checksum is the XXH3-64, in hex, of all other fields as compact JSON with sorted
+ * keys. */
 #ifndef HOLDFAST_RAFT_IDENTITY_JSON_H
 #define HOLDFAST_RAFT_IDENTITY_JSON_H
 
@@ -12,8 +13,8 @@
 void identity_json_write(const struct identity *identity, const struct identity_cluster *cluster,
                          struct buffer *text);
 
-/* STATUS_CORRUPT. STATUS_UNSUPPORTED: it has the later @format. Either may have changed @identity
- * and @cluster. */
+/* Returns STATUS_CORRUPT if @text is invalid, or STATUS_UNSUPPORTED if its @format is newer than
+ * IDENTITY_FORMAT. @identity and @cluster may be overwritten even on failure. */
 MUST_USE enum status identity_json_read(struct slice text, struct identity *identity,
                                         struct identity_cluster *cluster, long long *format);
 

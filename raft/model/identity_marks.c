@@ -1,4 +1,4 @@
-/* The marks of a data directory: small files that say why a node must not start, or must not vote.
+/* Marker files in a data directory. Each records why the node must not start, or must not vote.
  * identity.h lists them. */
 #include <errno.h>
 #include <fcntl.h>
@@ -27,7 +27,7 @@ static void take_reason(struct slice text, char reason[ERROR_MAX_TEXT])
     }
     reason[size] = '\0';
     if (size == 0) {
-        (void)snprintf(reason, ERROR_MAX_TEXT, "the reason is unknown"); /* Fits. */
+        (void)snprintf(reason, ERROR_MAX_TEXT, "the reason is unknown"); /* Cannot be truncated. */
     }
 }
 
@@ -68,7 +68,7 @@ enum status identity_load_mark(const char *path, const char *name, struct data_m
         mark->part = take_part(slice_of(text, got < 0 ? 0 : (size_t)got));
     }
     if (fd >= 0) {
-        (void)close(fd); /* Only read. */
+        (void)close(fd); /* The file was only read. */
     }
     free(file);
     free(directory);
@@ -80,7 +80,7 @@ bool identity_read_mark(const char *path, const char *mark, char reason[ERROR_MA
     struct data_mark found;
     const bool is_read = identity_load_mark(path, mark, &found, NULL) == STATUS_OK;
 
-    (void)is_read; /* One that cannot be read has an unknown reason. */
+    (void)is_read; /* An unreadable marker is reported with an unknown reason. */
     memcpy(reason, found.reason, sizeof found.reason);
     return found.is_set;
 }
@@ -98,7 +98,7 @@ enum status refuse_if_marked(const struct identity_directory *directory, const c
         status = STATUS_OK;
         goto out;
     }
-    /* Without a free descriptor, say, open() fails whether the file is there or not. */
+    /* open() can fail even if the marker does not exist, e.g. when out of file descriptors. */
     if (status != STATUS_OK && faccessat(directory->fd, file, F_OK, 0) != 0) {
         status = error_set(error, status, "%s", error_quote(&read_error));
         goto out;
@@ -139,8 +139,9 @@ enum status identity_write_mark(const char *path, const char *name, const char *
     if (part != DATA_PART_NONE) {
         buffer_append_format(&text, "\n" PART_KEY "%s\n", data_part_name(part));
     }
-    /* Each thread that finds damage writes a file of its own; the last one stays. */
-    (void)snprintf(temporary, sizeof temporary, "%s.new-%ld", name, (long)gettid()); /* Fits. */
+    /* Threads may find damage concurrently, so each has its own temporary file. The last rename
+     * wins. The name cannot be truncated. */
+    (void)snprintf(temporary, sizeof temporary, "%s.new-%ld", name, (long)gettid());
     if (status == STATUS_OK) {
         status = write_durably(directory, name, temporary, buffer_slice(&text), error);
     }
@@ -176,8 +177,8 @@ enum status identity_set_doubt(struct identity_directory *directory, const char 
 
 /* --- Offline commands --- */
 
-/* The mark of an offline command: its name, and the cluster that the directory was of, each on a
- * line. */
+/* Parse the "unfinished" marker. Its first line is the offline command, and its second is the id
+ * of the cluster that the directory belonged to. */
 static void parse_unfinished(struct slice text, struct slice *command,
                              struct identity_unfinished *unfinished)
 {
@@ -226,7 +227,7 @@ enum status identity_begin_change(struct identity_directory *directory, const ch
     struct buffer line = BUFFER_EMPTY;
     enum status status;
 
-    /* What an offline command writes must not be deleted by a start with --temporary. */
+    /* Remove the "temporary" marker, or a start with --temporary would wipe the command's work. */
     if (unlinkat(directory->fd, IDENTITY_TEMPORARY, 0) != 0 && errno != ENOENT) {
         return file_error(directory, "remove", IDENTITY_TEMPORARY, error);
     }
@@ -251,7 +252,7 @@ enum status identity_end_change(struct identity_directory *directory,
     if (status != STATUS_OK) {
         return status;
     }
-    /* It was of the old cluster that the node was no member any more. */
+    /* The "removed" and "diverged" markers applied to the old cluster only. */
     if (unlinkat(directory->fd, FILE_REMOVED, 0) != 0 && errno != ENOENT) {
         return file_error(directory, "remove", FILE_REMOVED, error);
     }

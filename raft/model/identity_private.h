@@ -1,4 +1,4 @@
-/* What identity.c and identity_marks.c share. No other file includes it. */
+/* Internal declarations, shared by identity.c, identity_marks.c and replacement.c. */
 #ifndef HOLDFAST_RAFT_IDENTITY_PRIVATE_H
 #define HOLDFAST_RAFT_IDENTITY_PRIVATE_H
 
@@ -17,9 +17,9 @@ struct identity_directory {
     char *archive;
     char *work;
     char *received;
-    int fd;                /* Of the directory. */
-    int lock_fd;           /* Closing it gives the lock back. */
-    pthread_mutex_t mutex; /* Held while the identity is stored. */
+    int fd;                /* The open data directory. */
+    int lock_fd;           /* Closing this releases the directory's lock. */
+    pthread_mutex_t mutex; /* Held while the identity file is written. */
     struct identity stored;
     struct identity_cluster cluster;
 };
@@ -30,21 +30,21 @@ struct identity_directory *new_directory(const char *path);
 
 MUST_USE enum status open_directory(struct identity_directory *directory, struct error *error);
 
-/* "could not ACTION DIR/FILE: why" from errno. */
+/* Set @error to "could not ACTION DIR/FILE: REASON", with the reason and status from errno. */
 MUST_USE enum status file_error(const struct identity_directory *directory, const char *action,
                                 const char *file, struct error *error);
 
-/* Write @file so that after a crash it is there whole, or not at all. */
+/* Write @file durably and atomically, by syncing @temporary and renaming it. */
 MUST_USE enum status write_durably(struct identity_directory *directory, const char *file,
                                    const char *temporary, struct slice bytes, struct error *error);
 
-/* Append what @file holds. STATUS_NOT_FOUND. */
+/* Append the contents of @file to @bytes. STATUS_NOT_FOUND if the file does not exist. */
 MUST_USE enum status read_whole(const struct identity_directory *directory, const char *file,
                                 struct buffer *bytes, struct error *error);
 
 /* --- identity_marks.c --- */
 
-/* Refuse if @file is there, which says why. */
+/* Fail with @refusal if the marker @file exists. The error quotes the marker's first line. */
 MUST_USE enum status refuse_if_marked(const struct identity_directory *directory, const char *file,
                                       enum status refusal, const char *what, const char *advice,
                                       struct error *error);
@@ -52,7 +52,8 @@ MUST_USE enum status refuse_if_marked(const struct identity_directory *directory
 MUST_USE enum status refuse_if_damaged(const struct identity_directory *directory,
                                        struct error *error);
 
-/* Was a command cut off in there? Only @command may have been, unless any may. */
+/* Check for an interrupted offline command, and fill in @unfinished. If there is one, returns
+ * STATUS_INVALID unless it is @command or @is_any_allowed is set. */
 MUST_USE enum status check_unfinished(const struct identity_directory *directory,
                                       bool is_any_allowed, const char *command,
                                       struct identity_unfinished *unfinished, struct error *error);

@@ -16,8 +16,8 @@ static enum status not_named(struct slice text, struct error *error)
                      (const char *)text.data);
 }
 
-/* Take one "NAME=HOST:PORT" off @list, which is not empty; there may be blanks around "=". The
- * address is kept in the form that all nodes write it in. */
+/* Consume one "NAME=HOST:PORT" from @list, which must not be empty. Blanks around "=" are
+ * allowed. The address is normalized, so that all nodes store the same string. */
 static enum status take_node(struct slice *list, struct listed_node *node, struct error *error)
 {
     struct slice rest = *list;
@@ -30,13 +30,13 @@ static enum status take_node(struct slice *list, struct listed_node *node, struc
 
     if (!word_list_next(&before, &name) || word_list_next(&before, &ignored) ||
         !grammar_is_node_name(name)) {
-        (void)word_list_next(&rest, &text); /* There is one. */
+        (void)word_list_next(&rest, &text); /* Succeeds, because @list is not empty. */
         return not_named(text, error);
     }
     memcpy(node->name, name.data, name.size);
     node->name[name.size] = '\0';
     rest = slice_from(*list, (size_t)(equals - list->data) + 1);
-    (void)word_list_next(&rest, &text); /* Empty if there is none, which is no address. */
+    (void)word_list_next(&rest, &text); /* A missing word leaves @text empty, which fails below. */
     if (address_parse(text, ADDRESS_REMOTE, 0, &address, error) != STATUS_OK) {
         return error_prefix(error, "initial cluster");
     }
@@ -69,7 +69,8 @@ static bool has_more(struct slice list)
     return word_list_next(&list, &word);
 }
 
-/* A node that a template left out would be missing for ever in the cluster that forms. */
+/* Reject empty entries. They suggest that a template left out a node, which the new cluster
+ * would then lack permanently. */
 static enum status refuse_gaps(struct slice list, struct error *error)
 {
     bool is_after_comma = true;
@@ -119,7 +120,7 @@ enum status initial_cluster_parse(const char *list, struct initial_cluster *clus
     return STATUS_OK;
 }
 
-/* --- Who is in it --- */
+/* --- Looking up and checking nodes --- */
 
 static const struct listed_node *find(const struct initial_cluster *cluster, const char *name)
 {
@@ -169,7 +170,7 @@ enum status initial_cluster_find_address(const char *list, const char *name,
     return STATUS_OK;
 }
 
-/* What can be seen in the list itself; host names are looked at when they are dialled. */
+/* Reject non-loopback IP addresses. Host names are checked later, when connecting to them. */
 static enum status check_network(const struct initial_cluster *cluster, unsigned self,
                                  struct error *error)
 {
@@ -179,7 +180,7 @@ static enum status check_network(const struct initial_cluster *cluster, unsigned
         struct address address;
 
         if (i == self) {
-            continue; /* Where it listens is what counts. */
+            continue; /* For this node, the listen address is checked instead. */
         }
         CHECK(address_parse(slice_of_string(peer_address), ADDRESS_REMOTE, 0, &address, NULL) ==
               STATUS_OK);
@@ -211,9 +212,9 @@ enum status initial_cluster_check(const char *list, const char *name, const char
     return status;
 }
 
-/* --- Beside the members that a node knows --- */
+/* --- Comparing the list with the known members --- */
 
-/* How many of @members are in the list with name and address; and with the name. */
+/* Count the @members that are listed with the same name and address, and those with that name. */
 static void count_members(const struct initial_cluster *cluster,
                           const struct identity_member *members, unsigned n_members,
                           unsigned *n_same, unsigned *n_same_name)
@@ -261,7 +262,7 @@ enum status initial_cluster_compare(const char *list, const struct identity_memb
         return status;
     }
     count_members(&cluster, members, n_members, &n_same, &n_same_name);
-    /* Some or all nodes may have moved since; names stay. */
+    /* Addresses may have changed since the cluster formed, but names never do. */
     if (n_same_name == cluster.n && cluster.n == n_members && n_same > 0) {
         *fit = INITIAL_CLUSTER_SAME;
     } else if (n_same > 0 || n_members == 0 || n_same_name > n_members / 2) {

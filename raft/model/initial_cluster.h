@@ -1,4 +1,5 @@
-/* What --initial-cluster says: the nodes that form a cluster together. Pure, any thread. */
+/* Parses and checks --initial-cluster, the list of nodes that form a new cluster. No I/O;
+ * callable from any thread. */
 #ifndef HOLDFAST_RAFT_INITIAL_CLUSTER_H
 #define HOLDFAST_RAFT_INITIAL_CLUSTER_H
 
@@ -6,7 +7,7 @@
 
 struct listed_node {
     char name[LIMIT_NAME_BYTES + 1];
-    char peer_address[LIMIT_ADDRESS_BYTES + 1]; /* In the form that all nodes write it in. */
+    char peer_address[LIMIT_ADDRESS_BYTES + 1]; /* Normalized, so it is equal on all nodes. */
 };
 
 struct initial_cluster {
@@ -14,41 +15,44 @@ struct initial_cluster {
     struct listed_node nodes[LIMIT_MEMBERS]; /* In the order of the list. */
 };
 
-/* Read "n1=HOST:PORT,n2=HOST:PORT,...", between which there may be blanks. STATUS_INVALID: it is
- * malformed. Of all functions that take a @list, too. */
+/* Parse "n1=HOST:PORT,n2=HOST:PORT,...". Blanks between entries are allowed. A malformed @list
+ * gives STATUS_INVALID, here and in the other functions that take a @list and return a status. */
 MUST_USE enum status initial_cluster_parse(const char *list, struct initial_cluster *cluster,
                                            struct error *error);
 
-/* Which of the nodes is this one? STATUS_INVALID: none, or it has another address. */
+/* Set @self to the index of node @name. STATUS_INVALID if it is not listed, or is listed with an
+ * address other than @peer_address. */
 MUST_USE enum status initial_cluster_find_self(const struct initial_cluster *cluster,
                                                const char *name, const char *peer_address,
                                                unsigned *self, struct error *error);
 
-/* The address of node @name. STATUS_NOT_FOUND, without words: it is not in the list. */
+/* Get the address of node @name. If it is not listed, returns STATUS_NOT_FOUND without setting
+ * @error. */
 MUST_USE enum status initial_cluster_find_address(const char *list, const char *name,
                                                   char peer_address[LIMIT_ADDRESS_BYTES + 1],
                                                   struct error *error);
 
-/* Could a node with these settings form the cluster? STATUS_INVALID: the list does not name it so.
- * STATUS_PERMISSION: another node is not on this machine, and that is not allowed. */
+/* Check that a node with these settings can form the cluster. STATUS_INVALID if @list lacks
+ * @name with @peer_address. STATUS_PERMISSION if another node has a non-loopback IP address and
+ * @allow_insecure is false. */
 MUST_USE enum status initial_cluster_check(const char *list, const char *name,
                                            const char *peer_address, bool allow_insecure,
                                            struct error *error);
 
-/* Does @list, which may be NULL, name only the node @name? That node then waits for no other. */
+/* True if @list, which may be NULL, names only node @name, which then waits for no other node. */
 bool initial_cluster_is_alone(const char *list, const char *name);
 
-/* Are these exactly the nodes of the list? */
+/* True if @members are exactly the listed nodes, by name and peer address. */
 bool initial_cluster_is(const struct initial_cluster *cluster,
                         const struct identity_member *members, unsigned n_members);
 
 enum initial_cluster_fit {
     INITIAL_CLUSTER_SAME,
-    INITIAL_CLUSTER_DIFFERS, /* Members came, went or moved since the list was written. */
-    INITIAL_CLUSTER_FOREIGN, /* No address and few names are the same: another cluster. */
+    INITIAL_CLUSTER_DIFFERS, /* Members were added or removed, or all their addresses changed. */
+    INITIAL_CLUSTER_FOREIGN, /* Another cluster: no address and at most half the names match. */
 };
 
-/* How the list fits a cluster of these members. */
+/* Compare @list with a cluster's @members, and set @fit to the result. */
 MUST_USE enum status initial_cluster_compare(const char *list,
                                              const struct identity_member *members,
                                              unsigned n_members, enum initial_cluster_fit *fit,

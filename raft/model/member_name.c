@@ -5,21 +5,21 @@
 #include "base/core/check.h"
 #include "base/text/hex.h"
 
-/* Of members, and of those that were some lately. */
+/* Enough for the current members and recently removed ones. */
 #define MAX_NAMES (4u * LIMIT_MEMBERS)
 
 _Static_assert(MEMBER_NAME_BYTES >= HEX_NUMBER_BYTES, "an id fits in the place of a name");
 
 struct name {
-    uint64_t id; /* 0: unused. */
+    uint64_t id; /* 0 if the slot is unused. */
     char text[MEMBER_NAME_BYTES];
 };
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct name names[MAX_NAMES];
-static unsigned next_name; /* The place that is used next: that of the one longest known. */
+static unsigned next_name; /* The next slot to use, modulo MAX_NAMES; overwrites the oldest. */
 
-/* With the lock held. NULL: there is none. */
+/* Return the slot of @id, or NULL. The caller must hold the mutex. */
 static struct name *find(uint64_t id)
 {
     for (unsigned i = 0; i < MAX_NAMES; i++) {
@@ -35,7 +35,7 @@ void member_name_set(uint64_t id, struct slice name)
     struct name *known;
 
     if (id == 0 || name.size == 0 || name.size >= MEMBER_NAME_BYTES) {
-        return; /* Not told yet; or longer than this version allows: the id says enough. */
+        return; /* The name is not known yet, or too long for this version; log the id instead. */
     }
     CHECK(pthread_mutex_lock(&mutex) == 0);
     known = find(id);

@@ -1,5 +1,5 @@
-/* How members are called in the log: by their names, which operators know, and not by the ids that
- * nodes know each other by. For the whole process, as the log is. Any thread. */
+/* Maps member ids to names for log messages, because operators know members by name. The map is
+ * process-wide, like the logger, and thread-safe. */
 #ifndef HOLDFAST_RAFT_MEMBER_NAME_H
 #define HOLDFAST_RAFT_MEMBER_NAME_H
 
@@ -10,13 +10,13 @@
 
 #define MEMBER_NAME_BYTES (LIMIT_NAME_BYTES + 1)
 
-/* From now on member @id is called @name. */
+/* Record @name as the name of member @id. */
 void member_name_set(uint64_t id, struct slice name);
 
-/* Write the name into @text, or the id if the name is not known; gives @text. */
+/* Write the member's name into @text, or its id in hex if the name is unknown. Returns @text. */
 const char *member_name(uint64_t id, char text[MEMBER_NAME_BYTES]);
 
-/* The same, for the length of the block around it. */
+/* member_name() with a temporary buffer that is valid until the end of the enclosing block. */
 #define MEMBER_NAME(id) member_name((id), (char[MEMBER_NAME_BYTES]){0})
 
 #endif

@@ -31,7 +31,7 @@ static const char *const commands[] = {
 
 /* --- Entries --- */
 
-/* In doubt it does, so that nothing is overwritten. */
+/* Errors other than ENOENT count as "exists", so that nothing is overwritten. */
 static bool exists(int fd, const char *name)
 {
     struct stat facts;
@@ -81,7 +81,7 @@ static enum status move_between(const struct identity_directory *directory, int 
     return status;
 }
 
-/* Move a node's entries out of @folder, or into it, durably. */
+/* Durably move a node's files from @folder to the data directory if @is_out, else the other way. */
 static enum status move_node(const struct identity_directory *directory, const char *folder,
                              bool is_out, struct error *error)
 {
@@ -93,7 +93,7 @@ static enum status move_node(const struct identity_directory *directory, const c
     }
     status = is_out ? move_between(directory, fd, directory->fd, error)
                     : move_between(directory, directory->fd, fd, error);
-    (void)close(fd); /* It was synced. */
+    (void)close(fd); /* Already synced, unless the move failed. */
     return status;
 }
 
@@ -119,7 +119,7 @@ static enum status parse_mark(struct replacement *replacement, struct slice text
 
     if (!take_line(&text, line, sizeof line) ||
         (strcmp(line, commands[0]) != 0 && strcmp(line, commands[1]) != 0)) {
-        return STATUS_OK; /* Another command was interrupted. Its mark moves with the old data. */
+        return STATUS_OK; /* Another command's marker, which moves along with the old data. */
     }
     replacement->has_begun = true;
     if (!take_line(&text, line, sizeof line) ||
@@ -148,7 +148,8 @@ static enum status read_mark(struct replacement *replacement, struct error *erro
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-/* A link could be moved, but the new node would then silently use another disk. */
+/* Reject mount points and symbolic links. A link could be moved, but the new node would then
+ * silently use a different disk. */
 static enum status check_movable(const struct identity_directory *directory, const char *name,
                                  struct error *error)
 {
@@ -184,10 +185,10 @@ static enum status survey(struct replacement *replacement, struct error *error)
     return status;
 }
 
-/* A damaged identity is a reason for a replacement, and no obstacle. */
+/* Read the old node's identity. Errors are ignored, as damage may be why the node is replaced. */
 static void read_self(struct replacement *replacement)
 {
-    struct identity_cluster *cluster = memory_new(sizeof *cluster); /* Both are large. */
+    struct identity_cluster *cluster = memory_new(sizeof *cluster); /* Too large for the stack. */
     struct identity *identity = memory_new(sizeof *identity);
     struct identity_member *self = &replacement->self;
 
@@ -195,7 +196,7 @@ static void read_self(struct replacement *replacement)
         for (unsigned i = 0; i < identity->n_members; i++) {
             *self = identity->members[i].id == identity->id ? identity->members[i] : *self;
         }
-        for (unsigned i = 0; i < cluster->n_members; i++) { /* These addresses are newer. */
+        for (unsigned i = 0; i < cluster->n_members; i++) { /* Prefer these newer addresses. */
             *self =
                 cluster->members[i].member.id == identity->id ? cluster->members[i].member : *self;
         }
@@ -234,23 +235,26 @@ void replacement_close(struct replacement *replacement)
 
 /* --- The steps --- */
 
-/* The name is taken if somebody has moved the same node back earlier that day. */
+/* Name the folder for the old data after the date and node id. That name exists if the same node
+ * was already replaced today and then moved back; use a random id in that case. */
 static void choose_folder(struct replacement *replacement)
 {
     char time[TIMESTAMP_BYTES];
 
     timestamp_format(clock_wall_ms(), time);
     for (unsigned attempt = 0; attempt < 2; attempt++) {
+        /* Cannot be truncated. */
         (void)snprintf(replacement->folder, sizeof replacement->folder, PREFIX "%.10s-%016" PRIx64,
-                       time, attempt == 0 ? replacement->self.id : identity_draw_id()); /* Fits. */
+                       time, attempt == 0 ? replacement->self.id : identity_draw_id());
         if (!exists(replacement->directory->fd, replacement->folder)) {
             return;
         }
     }
 }
 
-/* Before the mark, so that a full disk stops the command while the old node can still start. If
- * another command was interrupted, the old data keeps its mark. */
+/* Create replaced.new/. This precedes the marker, so that a full disk fails the command while
+ * the old node can still start. An interrupted command's marker is copied there, to stay with the
+ * old data. */
 static enum status create_gathering(struct identity_directory *directory, struct error *error)
 {
     static const char mark[] = GATHERING "/" IDENTITY_UNFINISHED;
@@ -278,7 +282,8 @@ enum status replacement_begin(struct replacement *replacement, const char *note,
     enum status status = create_gathering(replacement->directory, error);
 
     choose_folder(replacement);
-    (void)snprintf(replacement->note, sizeof replacement->note, "%s", note); /* Fits. */
+    /* Cannot be truncated. */
+    (void)snprintf(replacement->note, sizeof replacement->note, "%s", note);
     buffer_append_format(&text, "%s\n%s\n%s\n%s\n", commands[replacement->kind],
                          replacement->cluster_id[0] == '\0' ? NO_CLUSTER : replacement->cluster_id,
                          replacement->folder, note);
@@ -332,7 +337,7 @@ enum status replacement_swap(struct replacement *replacement, struct error *erro
         status = move_node(directory, NEW_NODE, true, error);
     }
     if (status == STATUS_OK && !exists(directory->fd, "identity")) {
-        /* Without the mark, the node would start empty. */
+        /* Fail so that the marker stays. Otherwise the node would start without data. */
         return file_error(directory, "find the restored node in", NEW_NODE, error);
     }
     return status == STATUS_OK ? file_tree_remove(directory->path, REPLACEMENT_FOLDER, error)
@@ -350,7 +355,7 @@ enum status replacement_end(struct replacement *replacement, struct error *error
     return sync_top(directory, error);
 }
 
-/* --- What is left --- */
+/* --- Leftovers --- */
 
 bool replacement_has_leftovers(const char *path, uint64_t wall_ms)
 {
@@ -359,7 +364,7 @@ bool replacement_has_leftovers(const char *path, uint64_t wall_ms)
     bool is_found = false;
 
     if (directory == NULL) {
-        return false; /* The node reports a directory that it has lost. */
+        return false; /* The node's watcher thread reports a missing data directory. */
     }
     while (!is_found && (entry = readdir(directory)) != NULL) {
         const char *name = entry->d_name;
@@ -369,6 +374,6 @@ bool replacement_has_leftovers(const char *path, uint64_t wall_ms)
                    fstatat(dirfd(directory), name, &facts, 0) == 0 &&
                    (uint64_t)facts.st_mtime * 1000 + REPLACEMENT_LEFTOVER_DAYS * DAY_MS < wall_ms;
     }
-    (void)closedir(directory); /* Only read. */
+    (void)closedir(directory); /* The directory was only read. */
     return is_found;
 }

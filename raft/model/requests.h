@@ -1,10 +1,10 @@
-/* What other threads ask of the consensus thread: writes, reads, drafts, surveys and changes of
- * members.
+/* Requests from other threads to the consensus thread: writes, reads, drafts, surveys and
+ * membership changes.
  *
- * Each kind has a struct of its own, which begins with struct node_request. Zero it, set
- * @base.message.deliver, @base.home and what the kind needs, and pass it to the kind's function in
- * raft/node/node.h. The message is delivered to @home once, when @status and the result are filled
- * in; until then the memory belongs to the node. */
+ * Each kind has its own struct, which begins with struct node_request. Zero it, set
+ * @base.message.deliver, @base.home and the kind's inputs, and pass it to the kind's function in
+ * raft/node/node.h. The message is delivered to @home once, after @status and the result are filled
+ * in. Until then, the node owns the memory. */
 #ifndef HOLDFAST_RAFT_REQUESTS_H
 #define HOLDFAST_RAFT_REQUESTS_H
 
@@ -36,47 +36,49 @@ struct node_request {
     uint64_t submitted_ms;
 };
 
-/* A command that the cluster executes. @status and what it says:
- * STATUS_OK: executed, with @result.
- * STATUS_NO_LEADER, STATUS_BUSY, STATUS_CLOSED: certainly not executed.
- * STATUS_NOT_FOUND: nor this one; the node has no state yet, but receives another member's.
- * STATUS_UNSUPPORTED: nor this one; the cluster's feature level is below @feature_level.
- * STATUS_UNCERTAIN: it may or may not have been. */
+/* A write: a command for the cluster to execute. @status is one of:
+ * - STATUS_OK: executed; @result is set.
+ * - STATUS_NO_LEADER, STATUS_BUSY, STATUS_CLOSED: definitely not executed.
+ * - STATUS_NOT_FOUND: not executed, because this node is waiting for a state transfer.
+ * - STATUS_UNSUPPORTED: not executed, because the cluster's feature level is below @feature_level.
+ * - STATUS_UNCERTAIN: the command may or may not have been executed. */
 struct submission {
     struct node_request base;
-    struct buffer command;  /* Encoded (command.h). The caller closes it, and @result. */
-    unsigned feature_level; /* That it needs: command_feature_level(). */
-    atomic_bool abandoned;  /* The caller no longer waits: it is not sent again. */
-    struct buffer result;   /* Filled in (result.h). */
-    /* When this node learned that it is committed, by the monotonic clock; 0: not yet. */
+    struct buffer command;  /* Encoded as in command.h. The caller frees this and @result. */
+    unsigned feature_level; /* The level that the command needs: command_feature_level(). */
+    atomic_bool abandoned;  /* Set when the caller stops waiting; prevents resending. */
+    struct buffer result;   /* Output, encoded as in result.h. */
+    /* Monotonic time at which this node learned of the commit; 0 until then. */
     atomic_uint_least64_t committed_ms;
 };
 
-/* A linearizable read: the index that must be visible before reading. STATUS_OK and @index, or
- * STATUS_NO_LEADER, STATUS_BUSY, STATUS_CLOSED, STATUS_NOT_FOUND as above. */
+/* Asks for the index that must be visible before a linearizable read. @status is STATUS_OK, or
+ * STATUS_NO_LEADER, STATUS_BUSY, STATUS_CLOSED or STATUS_NOT_FOUND as for struct submission. */
 struct read_ticket {
     struct node_request base;
-    uint64_t index;   /* Filled in, ... */
-    uint64_t time_ms; /* ... with the cluster's time at that moment; 0: not known. */
+    uint64_t index;   /* Output: the index to wait for. */
+    uint64_t time_ms; /* Output: the cluster time when @index was determined; 0 if unknown. */
 };
 
-/* Parts for a draft: STATUS_OK: all members that can be reached are told, and this one has them.
- * STATUS_MISMATCH: it has another number of parts, @n_parts. STATUS_TOO_LARGE: more than
- * LIMIT_DRAFT_BYTES. STATUS_UNSUPPORTED, STATUS_NO_LEADER, STATUS_BUSY, STATUS_CLOSED. */
+/* Adds parts to a draft. @status is one of:
+ * - STATUS_OK: this node has the parts, and they were sent to all reachable members.
+ * - STATUS_MISMATCH: the draft has @n_parts parts, not @from.
+ * - STATUS_TOO_LARGE: the draft would exceed LIMIT_DRAFT_BYTES.
+ * - STATUS_UNSUPPORTED, STATUS_NO_LEADER, STATUS_BUSY or STATUS_CLOSED. */
 struct draft_addition {
     struct node_request base;
     struct draft_key key;
     struct draft_writer writer;
-    uint32_t from;       /* How many there are already; 0: it begins anew. */
-    struct slice parts;  /* As in struct draft; without any, and 0, it is taken back. */
-    uint32_t n_parts;    /* Filled in: how many there are. */
-    struct buffer bytes; /* The caller's, who closes it: what the slices borrow. */
+    uint32_t from;       /* The expected number of existing parts; 0 restarts the draft. */
+    struct slice parts;  /* As in struct draft. Empty, with @from 0, withdraws the draft. */
+    uint32_t n_parts;    /* Output: the draft's number of parts. */
+    struct buffer bytes; /* The memory that the slices point into. The caller frees it. */
     /* Private. */
     uint64_t number;
-    bool was_repeated; /* It was sent before, and may have arrived. */
+    bool was_repeated; /* The addition was resent, so the leader may already have it. */
 };
 
-/* What a survey asks. Its meaning is up to the reporter (struct node_reporter). */
+/* The question of a survey. Only the reporter (struct node_reporter) interprets it. */
 struct survey_question {
     uint8_t topic;
     uint32_t limit;
@@ -84,19 +86,19 @@ struct survey_question {
 
 struct survey_member {
     char name[LIMIT_NAME_BYTES + 1];
-    struct buffer report; /* Empty: it gave none in time. The caller closes it. */
+    struct buffer report; /* Empty if the member did not report in time. The caller frees it. */
     /* Private. */
     uint64_t id;
     bool is_awaited;
 };
 
-#define SURVEY_MEMBERS (LIMIT_MEMBERS + 1u) /* This node may not be a member yet. */
+#define SURVEY_MEMBERS (LIMIT_MEMBERS + 1u) /* Plus this node, if it is not a member yet. */
 
-/* A question to all members, which needs no leader. It always ends with STATUS_OK. */
+/* Asks all members for a report. Needs no leader, and always completes with STATUS_OK. */
 struct member_survey {
     struct node_request base;
     struct survey_question question;
-    /* Filled in; the first is this node. */
+    /* Output. members[0] is this node. */
     unsigned n_members;
     struct survey_member members[SURVEY_MEMBERS];
     /* Private. */
@@ -104,78 +106,84 @@ struct member_survey {
     uint64_t wait_ms;
 };
 
-/* A change of the members, or of who leads, as an operator asks for it. Sent: never change or reuse
- * a number. */
+/* A change of membership or leadership that an operator can request. These values are sent to
+ * peers: never change or reuse one. */
 enum member_change_kind {
-    MEMBER_CHANGE_ADD = 0, /* The node at @peer_address, which waits to join. */
+    MEMBER_CHANGE_ADD = 0, /* Add the node at @peer_address, which is waiting to join. */
     MEMBER_CHANGE_ROLE = 1,
     MEMBER_CHANGE_REMOVE = 2,
-    MEMBER_CHANGE_DRAIN = 3, /* It hands leadership over, and takes none until it is undrained or
-                            started again. */
+    /* The member hands over leadership, and avoids it until undrained or restarted. */
+    MEMBER_CHANGE_DRAIN = 3,
     MEMBER_CHANGE_UNDRAIN = 4,
-    MEMBER_CHANGE_TRANSFER = 5, /* Leadership goes to @name; "": to whoever can take it best. */
-    MEMBER_CHANGE_UPDATE = 6,   /* It is reached at other addresses now. Needs feature level 2. */
-    MEMBER_CHANGE_RESTART = 7,  /* DRAIN, if it is its turn to restart. STATUS_TIMEOUT, at once: it
-                                   is  not yet, and @text says for whom it waits. Needs a leader of
-                                   feature  level 2. */
-    MEMBER_CHANGE_REPLACE = 8, /* ADD; if there is a member of that name, in its place, should it be
-                                  lost. Needs a leader of feature level 2. */
-    /* Of release 0.5.0: REPLACE of the member @from, whose node has found damage in its log or its
-     * state. A leader of this version refuses both. */
+    MEMBER_CHANGE_TRANSFER = 5, /* Hand leadership to @name, or to the best voter if "". */
+    MEMBER_CHANGE_UPDATE = 6,   /* Change the member's addresses. Needs feature level 2. */
+    /* Like DRAIN, if it is the member's turn to restart. Otherwise returns STATUS_TIMEOUT at
+     * once, and @text names the member it waits for. Needs a leader with feature level 2. */
+    MEMBER_CHANGE_RESTART = 7,
+    /* Like ADD, but replaces a lost member of the same name. The leader needs feature level 2. */
+    MEMBER_CHANGE_REPLACE = 8,
+    /* Release 0.5.0 sends these to REPLACE the member @from, whose log or state is damaged. A
+     * leader of this version rejects both. */
     MEMBER_CHANGE_REPAIR_LOG = 9,
     MEMBER_CHANGE_REPAIR_STATE = 10,
-    MEMBER_CHANGE_ACCEPT_TIME = 11, /* Held time steps, if @from is today. Needs feature level 6. */
+    /* Approve a large step of cluster time, if @from is today's date. Needs feature level 6. */
+    MEMBER_CHANGE_ACCEPT_TIME = 11,
     MEMBER_CHANGE_KINDS
 };
 
-/* Why a change was refused. Sent: never change or reuse a number. */
+/* Why a change was refused. These values are sent to peers: never change or reuse one. */
 enum member_reason {
     MEMBER_REASON_NONE = 0,
     MEMBER_REASON_UNKNOWN = 1,     /* There is no member of that name. */
     MEMBER_REASON_UNREACHABLE = 2, /* The new node did not answer the leader. */
     MEMBER_REASON_NAME_TAKEN = 3,
     MEMBER_REASON_ADDRESS_TAKEN = 4,
-    MEMBER_REASON_OTHER_CLUSTER = 5, /* The new node belongs to another one. */
-    MEMBER_REASON_NOT_JOINING = 6,   /* The new node does not wait to join. */
-    MEMBER_REASON_VERSION = 7,       /* The new node speaks another protocol. */
+    MEMBER_REASON_OTHER_CLUSTER = 5, /* The new node belongs to another cluster. */
+    MEMBER_REASON_NOT_JOINING = 6,   /* The new node is not waiting to join. */
+    MEMBER_REASON_VERSION = 7,       /* A version or feature level is incompatible. */
     MEMBER_REASON_CLOCK = 8,         /* The clocks differ too much. */
-    MEMBER_REASON_REMOVED = 9,       /* The new node was a member that was removed. */
+    MEMBER_REASON_REMOVED = 9,       /* The new node is a removed former member. */
     MEMBER_REASON_TOO_MANY = 10,
     MEMBER_REASON_LAST_VOTER = 11,
-    MEMBER_REASON_QUORUM = 12,     /* Too few of the resulting voters are well. */
-    MEMBER_REASON_INCOMPLETE = 13, /* The member waits for state. */
-    MEMBER_REASON_UNHEALTHY = 14,  /* The member itself was not heard of late, or is far behind. */
-    MEMBER_REASON_ROLE = 15,       /* The member's role does not allow it. */
+    MEMBER_REASON_QUORUM = 12,     /* Too few of the resulting voters are healthy. */
+    MEMBER_REASON_INCOMPLETE = 13, /* The member is waiting for a state transfer. */
+    MEMBER_REASON_UNHEALTHY = 14,  /* The member has been silent, or is far behind. */
+    MEMBER_REASON_ROLE = 15,       /* The member's role does not allow the change. */
     MEMBER_REASON_DRAINED = 16,
-    MEMBER_REASON_BUSY = 17,      /* Another change has to be done first. */
-    MEMBER_REASON_RUNNING = 18,   /* The member runs, and says itself where it is reached. */
+    MEMBER_REASON_BUSY = 17,      /* Another change must finish first. */
+    MEMBER_REASON_RUNNING = 18,   /* The member is running, and advertises its own addresses. */
     MEMBER_REASON_TEMPORARY = 19, /* The new node accepts, but only as a temporary member. */
     MEMBER_REASONS
 };
 
-/* STATUS_OK: it is so. STATUS_TIMEOUT: the cluster agreed and will do it, and @text says what it
- * waits for. STATUS_PERMISSION: refused, nothing changes, with @reason and @text. STATUS_NO_LEADER:
- * no leader was asked. STATUS_UNCERTAIN: the leader did not answer. STATUS_CLOSED. */
+/* A request to change membership or leadership. @status is one of:
+ * - STATUS_OK: the change is complete.
+ * - STATUS_TIMEOUT: the change was accepted and will be carried out; @text says what it waits for.
+ * - STATUS_PERMISSION: refused, with @reason and @text. Nothing has changed.
+ * - STATUS_NO_LEADER: the request was never sent to a leader.
+ * - STATUS_UNCERTAIN: the leader gave no final answer. STATUS_CLOSED: this node is shutting
+ *   down. */
 struct member_change {
     struct node_request base;
     enum member_change_kind kind;
     char name[LIMIT_NAME_BYTES + 1];
-    char peer_address[LIMIT_ADDRESS_BYTES + 1]; /* ADD; UPDATE, "": as it is. */
-    char api_address[LIMIT_ADDRESS_BYTES + 1];  /* The same. */
-    char zone[LIMIT_NAME_BYTES + 1];            /* ADD; "": none. */
-    /* ADD: how the leader shows itself to the node (invitation_identify()); "": by the authority.
-     */
+    char peer_address[LIMIT_ADDRESS_BYTES + 1]; /* For ADD and UPDATE. "" keeps the old address. */
+    char api_address[LIMIT_ADDRESS_BYTES + 1];  /* For ADD and UPDATE. "" keeps the old address. */
+    char zone[LIMIT_NAME_BYTES + 1];            /* For ADD. "" if the node has no zone. */
+    /* For ADD: the invitation with which the leader authenticates to the new node
+     * (invitation_identify()), or "" to use the cluster's authority key. */
     char invitation[TLS_IDENTITY_BYTES + 1];
-    enum member_wanted wanted; /* ADD, ROLE. */
-    bool is_forced;            /* Also while voters are missing, as long as a majority is well. */
-    /* REPAIR: the damaged member. ACCEPT_TIME: noon of a date in UTC, in milliseconds. TRANSFER,
-     * filled in: who led when it began. */
+    enum member_wanted wanted; /* The desired role, for ADD and ROLE. */
+    bool is_forced;            /* Allow missing voters, as long as a majority is healthy. */
+    /* For REPAIR_*: the damaged member's id. For ACCEPT_TIME: noon UTC of a date, in
+     * milliseconds. For TRANSFER: set by the node to the id of the leader when the request
+     * began. */
     uint64_t from;
-    /* Filled in. */
+    /* Output. */
     enum member_reason reason;
-    uint64_t id; /* Of the member; 0 if it is not known. */
+    uint64_t id; /* The member's id; 0 if unknown. */
     char text[ERROR_MAX_TEXT];
-    bool was_agreed; /* The leader has begun with it. */
+    bool was_agreed; /* The leader has reported the change as under way. */
     /* Private. */
     uint64_t number;
     uint64_t asked_ms;

@@ -12,16 +12,16 @@
 #include "storage/schema/operation.h"
 
 enum node_exit {
-    NODE_EXIT_DAMAGED,       /* The data directory cannot be trusted, ... */
-    NODE_EXIT_DAMAGED_STATE, /* ... or only this part, ... */
-    NODE_EXIT_DAMAGED_LOG,   /* ... or this one. */
-    NODE_EXIT_DIFFERS,       /* Its state differs from the majority's, or from what its log says. */
-    NODE_EXIT_DIVERGED,      /* A majority has committed another history. */
-    NODE_EXIT_REMOVED,       /* This node is no member any more. */
-    NODE_EXIT_RESTART,       /* A restart cures it: the supervisor should do that. */
-    NODE_EXIT_RELOAD,        /* A state was received: the process starts itself again with it. */
-    NODE_EXIT_OUTDATED,      /* The cluster has features that this program does not know. */
-    NODE_EXIT_SETTINGS,      /* A setting is wrong. */
+    NODE_EXIT_DAMAGED,       /* The data directory cannot be trusted. */
+    NODE_EXIT_DAMAGED_STATE, /* Only the state is damaged. */
+    NODE_EXIT_DAMAGED_LOG,   /* Only the Raft log is damaged. */
+    NODE_EXIT_DIFFERS,       /* The state differs from the majority's, or contradicts the log. */
+    NODE_EXIT_DIVERGED,      /* A majority has committed a different history. */
+    NODE_EXIT_REMOVED,       /* This node was removed from the cluster. */
+    NODE_EXIT_RESTART,       /* A restart fixes the problem; the supervisor should do it. */
+    NODE_EXIT_RELOAD,        /* The process restarts itself to load a received state. */
+    NODE_EXIT_OUTDATED,      /* The cluster uses features that this version does not support. */
+    NODE_EXIT_SETTINGS,      /* A setting is invalid. */
 };
 
 enum node_role { NODE_ROLE_NONE, NODE_ROLE_VOTER, NODE_ROLE_STANDBY, NODE_ROLE_SPARE };
@@ -34,58 +34,58 @@ enum node_state {
     NODE_CLOSING
 };
 
-/* How this node reaches another one. */
+/* The kind of connection from this node to a peer. */
 enum node_link { NODE_LINK_NONE, NODE_LINK_PLAIN, NODE_LINK_ENCRYPTED };
 
-/* How far a member is that receives the state of another one. */
+/* The progress of a member that is receiving a state transfer. */
 struct state_progress {
-    uint64_t donor;            /* 0: nobody, at the moment. */
-    uint64_t bytes;            /* Received of this image, and ... */
-    uint64_t total_bytes;      /* ... so many there are; 0: not known. */
-    uint64_t bytes_per_second; /* Over the last seconds. */
-    /* After the image, it executes the steps of the donor's journal. Then @bytes counts these. */
+    uint64_t donor;            /* The id of the sending member; 0 if there is none now. */
+    uint64_t bytes;            /* Bytes received of the current snapshot. */
+    uint64_t total_bytes;      /* The size of the snapshot; 0 if unknown. */
+    uint64_t bytes_per_second; /* The transfer rate over the last few seconds. */
+    /* After the snapshot: the entries still to be replayed from the donor's journal. In that
+     * phase, @bytes counts the journal bytes received. */
     uint64_t missing_steps;
-    bool is_falling_behind; /* More are missing than some seconds ago. */
+    bool is_falling_behind; /* @missing_steps has grown over the last few seconds. */
 };
 
-/* Sent: never change or reuse a number. */
+/* These values are sent to peers: never change or reuse one. */
 enum target_kind { TARGET_ARCHIVE = 0, TARGET_MIRROR = 1 };
 
-/* A shared repository or the mirror, as one member sees it (raft/members/writers.h). */
+/* A shared archive repository or the SQL mirror, as one member sees it (raft/members/writers.h). */
 struct shared_target {
     uint64_t id;
-    uint64_t position; /* The last index, or revision, that it has; 0: not known. */
+    uint64_t position; /* The last index or revision that the target has; 0 if unknown. */
     uint64_t lag_ms;
     enum target_kind kind;
-    bool is_writing; /* The member writes to it, and the last attempt succeeded. */
+    bool is_writing; /* The member writes to the target, and its last attempt succeeded. */
 };
 
-#define MEMBER_TARGETS         9u /* All repositories of a node, and its mirror. */
+#define MEMBER_TARGETS         9u /* Enough for all repositories of a node, plus its mirror. */
 #define MEMBER_TIME_ZONE_BYTES 64u
 
-/* The work that one member does for all. */
+/* The work that one member does on behalf of the whole cluster. */
 struct member_duties {
-    bool
-        is_known; /* False until it was reported, which programs before feature level 3 never do. */
+    bool is_known; /* False until reported. Versions before feature level 3 never report duties. */
     unsigned n_targets;
     struct shared_target targets[MEMBER_TARGETS];
-    /* It leads, and cannot run a schedule because it lacks this time zone; else "". */
+    /* On the leader: a time zone that a due schedule needs but is not installed. Otherwise "". */
     char missing_time_zone[MEMBER_TIME_ZONE_BYTES + 1];
-    /* How long its archives, also a local one, keep deleted data; 0: it has none, or does not say.
-     */
+    /* How long the member's archives, including a local one, retain deleted data; 0 if it has no
+     * archive or does not report this. */
     uint64_t retention_ms;
 };
 
 #define MEMBER_CAUSE_BYTES 240U
 
-/* What a member has found on its disk (docs/damage.md). */
+/* Problems that a member has found with its data on disk (docs/damage.md). */
 struct member_trouble {
     bool is_in_doubt;
-    bool has_postponed;                 /* Its state is damaged, and it waits for a safe moment. */
-    bool has_set_aside;                 /* It was damaged, and still has its old data. */
-    char cause[MEMBER_CAUSE_BYTES + 1]; /* Of the first of these that holds. */
-    bool is_repairing;                  /* It lacks the state or the log that it has set aside. */
-    bool has_diverged;                  /* It has committed another history than this node. */
+    bool has_postponed;                 /* The state is damaged; repair awaits a safe moment. */
+    bool has_set_aside;                 /* Data from before a repair is still on disk. */
+    char cause[MEMBER_CAUSE_BYTES + 1]; /* The reason for the first flag above that is set. */
+    bool is_repairing;                  /* The damaged state or log is not replaced yet. */
+    bool has_diverged;                  /* The committed history differs from this node's. */
 };
 
 #define NODE_CLOCK_UNKNOWN INT64_MIN
@@ -95,116 +95,116 @@ struct node_member {
     char name[LIMIT_NAME_BYTES + 1];
     char peer_address[LIMIT_ADDRESS_BYTES + 1];
     char api_address[LIMIT_ADDRESS_BYTES + 1];
-    char zone[LIMIT_NAME_BYTES + 1]; /* "": it has none. */
+    char zone[LIMIT_NAME_BYTES + 1]; /* "" if the member has no zone. */
     char version[32];
-    unsigned feature_level; /* That its program knows; 0: it was not heard. */
+    unsigned feature_level; /* The highest level the member supports; 0 if never heard from. */
     enum node_role role;
-    uint64_t match_index;     /* As the leader knows it; elsewhere what the member reported. */
-    uint64_t applied_index;   /* As the member reported it. */
-    uint64_t lag;             /* Committed entries that it is not known to have, ... */
-    uint64_t lag_ms;          /* ... and how long this node has known the oldest of them. */
-    uint64_t round_trip_ms;   /* From this node; UINT64_MAX: unknown. 0 for self. */
-    uint64_t last_contact_ms; /* Milliseconds since it was heard; UINT64_MAX: never. 0 for self. */
-    uint64_t watched_ms;      /* So long this node has listened for it. */
-    int64_t clock_offset_ms;  /* Its clock minus the majority clock; or NODE_CLOCK_UNKNOWN. */
-    bool state_differs;       /* It has another state at the same index than this node. */
-    bool healthy;             /* Heard within a second, reached, not short of disk, not diverged. */
-    uint64_t unreached_ms;    /* Since this node has no connection to it; 0: it has, ... */
-    enum node_link link;      /* ... and of this kind. */
-    bool is_short_of_disk;    /* It said so last ... */
-    uint64_t free_disk_bytes; /* ... with so much free; UINT64_MAX: it is not known. */
-    bool needs_state;         /* It is further behind than the leader's log, or new and far, ... */
-    struct state_progress receiving; /* ... and so far with getting another member's state. */
-    bool has_copy;                   /* A second process has recently run with its id. */
+    uint64_t match_index;     /* Raft's match index on the leader; else the reported last index. */
+    uint64_t applied_index;   /* As reported by the member. */
+    uint64_t lag;             /* Committed entries that the member is not known to have. */
+    uint64_t lag_ms;          /* Time since this node saw the oldest of them committed. */
+    uint64_t round_trip_ms;   /* From this node; 0 for self, UINT64_MAX if unknown. */
+    uint64_t last_contact_ms; /* Time since the last contact; 0 for self, UINT64_MAX if never. */
+    uint64_t watched_ms;      /* Time since this node started, or learned of the member. */
+    int64_t clock_offset_ms;  /* Member clock minus majority clock, or NODE_CLOCK_UNKNOWN. */
+    bool state_differs;       /* The member's state differs from this node's at the same index. */
+    bool healthy;             /* Heard within 1 s, connected, not low on disk, and not diverged. */
+    uint64_t unreached_ms;    /* Time without a connection to the member; 0 while connected. */
+    enum node_link link;      /* The kind of connection to the member. */
+    bool is_short_of_disk;    /* From the member's last status report. */
+    uint64_t free_disk_bytes; /* From the member's last status report; UINT64_MAX if unknown. */
+    bool needs_state;         /* Behind the start of the leader's log, or new and far behind. */
+    struct state_progress receiving; /* The progress of the member's state transfer. */
+    bool has_copy;                   /* A second process recently used this member's id. */
     bool is_drained;
-    bool is_leaving; /* It is being removed. */
+    bool is_leaving; /* The member is being removed. */
     bool is_temporary;
     enum member_wanted wanted;
     struct member_duties duties;
     struct member_trouble trouble;
 };
 
-/* Why this node is not ready; bits. */
+/* Bit flags: the reasons why this node is not ready. */
 #define NODE_CAUSE_FORMING     1u  /* The cluster is not formed yet. */
-#define NODE_CAUSE_NO_LEADER   2u  /* It sees no leader. */
-#define NODE_CAUSE_BEHIND      4u  /* It has started, and lacks entries or the feature level. */
-#define NODE_CAUSE_NEEDS_STATE 8u  /* It waits for the state from another member. */
-#define NODE_CAUSE_SLOW_DISK   16u /* A log write is pending for over a second. */
+#define NODE_CAUSE_NO_LEADER   2u  /* This node knows no leader. */
+#define NODE_CAUSE_BEHIND      4u  /* Startup: awaiting entries or a feature level raise. */
+#define NODE_CAUSE_NEEDS_STATE 8u  /* Waiting for a state transfer from another member. */
+#define NODE_CAUSE_SLOW_DISK   16u /* A log write has been pending for over a second. */
 #define NODE_CAUSE_CLOSING     32u
-#define NODE_CAUSE_JOINING     64u  /* It waits to be taken in, or for its first state. */
-#define NODE_CAUSE_APPLY_STUCK 128u /* The apply thread spins (base/os/watchdog.h). */
+#define NODE_CAUSE_JOINING     64u  /* Waiting to be admitted, or for its first state. */
+#define NODE_CAUSE_APPLY_STUCK 128u /* The apply thread is spinning (base/os/watchdog.h). */
 #define NODE_CAUSE_LAGGING     256u /* A standby is too far behind (raft/members/lag.h). */
-#define NODE_CAUSE_DAMAGED     512u /* Its state is damaged or under repair, so it serves no data. */
+#define NODE_CAUSE_DAMAGED     512u /* The state is damaged or under repair; no data is served. */
 
-/* What is wrong though it may serve; bits. */
-#define NODE_WARNING_STATE_DIFFERS 1u /* A member has another state than this node. */
+/* Bit flags: problems that do not stop this node from serving. */
+#define NODE_WARNING_STATE_DIFFERS 1u /* A member's state differs from this node's. */
 #define NODE_WARNING_STATES_SPLIT  2u /* No majority of the voters has the same state. */
 
-/* More than clocks differ that are set by NTP: worth a warning. */
+/* Warn if clocks differ by more than this, which NTP-synchronized clocks never should. */
 #define NODE_CLOCK_OFFSET_WARNING_MS 10000
 
-/* The limits of raft/protocols/cluster_time.h. */
-#define CLUSTER_TIME_SLEW          10 /* Cluster time may run faster or slower by one in so many. */
+/* Limits for cluster time (raft/protocols/cluster_time.h). */
+#define CLUSTER_TIME_SLEW          10 /* Cluster time may run fast or slow by 1/N. */
 #define CLUSTER_TIME_LEAST_STEP_MS INT64_C(10000)
 #define CLUSTER_TIME_DAY_MS        INT64_C(86400000)
 #define CLUSTER_TIME_MOST_STEP_MS  (7 * CLUSTER_TIME_DAY_MS)
-#define CLUSTER_TIME_UNSET_MS      INT64_C(1577836800000) /* A clock before 2020 was never set. */
+#define CLUSTER_TIME_UNSET_MS      INT64_C(1577836800000) /* Times before 2020 mean an unset clock. */
 
 /* Why this node could not send the state to a member, or could not get it. */
 struct state_failure {
-    uint64_t receiver; /* 0: there was no failure. */
+    uint64_t receiver; /* The id of the receiving member; 0 if no transfer has failed. */
     uint64_t donor;
     char reason[ERROR_MAX_TEXT];
 };
 
-/* A copy of what the consensus thread knew at its last turn (100 ms old at most). */
+/* A copy of the consensus thread's view of the node, at most 100 ms old. */
 struct node_status {
     char cluster_id[37]; /* UUID, or "" while forming. */
     uint64_t id;
-    char peer_address[LIMIT_ADDRESS_BYTES + 1]; /* Its own; the member table may have an old one. */
+    char peer_address[LIMIT_ADDRESS_BYTES + 1]; /* This node's; the member table may be outdated. */
     enum node_state state;
-    uint64_t leader_id; /* 0: none known. */
+    uint64_t leader_id; /* 0 if no leader is known. */
     uint64_t term;
-    uint64_t last_index; /* Of this node's log. */
+    uint64_t last_index; /* The last index in this node's log. */
     uint64_t commit_index;
     uint64_t applied_index;
-    uint32_t causes;         /* NODE_CAUSE_*: 0 is ready. */
-    uint32_t warnings;       /* NODE_WARNING_*. */
-    uint64_t time_ms;        /* The cluster's; this machine's while that is not known. */
-    uint64_t reached_ms;     /* The cluster's; the state's while that is not known. */
-    uint64_t majority_ms;    /* The majority clock (raft/protocols/cluster_time.h); 0: not known. */
-    int64_t clock_offset_ms; /* How far the cluster's time is ahead of that. */
-    bool is_time_held;       /* It is so far behind that the step needs consent. */
-    unsigned feature_level;  /* The cluster's (storage/schema/feature.h). */
-    uint64_t compared_index; /* The newest at which a majority has the same state; 0: none. */
-    bool storage_full;       /* A voter is short of disk: what adds is refused. */
-    uint64_t free_disk_floor_bytes; /* Of this node. */
-    uint64_t replace_dead_ms;       /* The same; the leader's counts. */
-    uint64_t leaderless_ms;         /* Since there is no leader that it can reach; 0: there is. */
-    uint64_t leader_contact_ms;     /* Since it led or heard a leader; UINT64_MAX: never. */
+    uint32_t causes;         /* NODE_CAUSE_* flags; 0 if the node is ready. */
+    uint32_t warnings;       /* NODE_WARNING_* flags. */
+    uint64_t time_ms;        /* Cluster time, or the local wall clock while that is unknown. */
+    uint64_t reached_ms;     /* Cluster time, or the state's time while that is unknown. */
+    uint64_t majority_ms;    /* The majority clock (raft/protocols/cluster_time.h); 0 if unknown. */
+    int64_t clock_offset_ms; /* Cluster time minus the majority clock. */
+    bool is_time_held;       /* Cluster time is so far behind that a step needs approval. */
+    unsigned feature_level;  /* The cluster's feature level (storage/schema/feature.h). */
+    uint64_t compared_index; /* The newest index with a majority of equal state hashes, or 0. */
+    bool storage_full;       /* A voter is low on disk, so writes that add data are rejected. */
+    uint64_t free_disk_floor_bytes; /* This node's setting. */
+    uint64_t replace_dead_ms;       /* This node's setting; only the leader's takes effect. */
+    uint64_t leaderless_ms;         /* Time without a reachable leader; 0 if there is one. */
+    uint64_t leader_contact_ms;     /* Time since leader contact; UINT64_MAX if there was none. */
     uint64_t elections;             /* Leader changes seen since start. */
     uint64_t pending_commands;
     uint64_t pending_bytes;
     uint64_t forwarded_bundles;
     uint64_t resubmitted_bundles;
     uint64_t entries_proposed;
-    uint64_t commands_proposed; /* With the above: the batch size. */
+    uint64_t commands_proposed; /* Divided by @entries_proposed, this is the mean batch size. */
     uint64_t bytes_proposed;
     uint64_t read_rounds;
     uint64_t reads;
     uint64_t log_appends;
-    uint64_t log_append_nanoseconds; /* Sum of the time to write to this node's log. */
+    uint64_t log_append_nanoseconds; /* Total time spent writing to this node's log. */
     uint64_t snapshots;
     /* State transfer (state_transfer.h). */
-    struct state_progress receiving; /* This node's. */
+    struct state_progress receiving; /* The progress of a transfer to this node. */
     struct state_failure state_failure;
     uint64_t sent_state_bytes;
-    uint64_t state_receivers;      /* Members that get state from this one. */
-    bool has_authority;            /* Members should be reached encrypted. */
-    bool needs_no_token;           /* Requests without one may do everything ... */
-    bool is_api_exposed;           /* ... and may come from other machines. */
-    bool would_form_alone;         /* See struct node_options. */
-    struct member_trouble trouble; /* Of this node, also before it is a member. */
+    uint64_t state_receivers;      /* The number of members receiving state from this node. */
+    bool has_authority;            /* Connections to members should be encrypted. */
+    bool needs_no_token;           /* Requests without a token may do everything. */
+    bool is_api_exposed;           /* Other machines can reach the API. */
+    bool would_form_alone;         /* With an empty disk, this node would form a cluster alone. */
+    struct member_trouble trouble; /* This node's disk problems, even before it is a member. */
     unsigned n_members;
     struct node_member members[LIMIT_MEMBERS];
 };
