@@ -1,9 +1,9 @@
-/* Makes libraft allocate as the rest of the program does (base/core/memory.h): a failure ends the
- * process with a message. libraft's own handling of a failed allocation can crash. */
+/* Makes libraft use this program's allocator (base/core/memory.h), which exits with a message
+ * when memory runs out. libraft's own handling of a failed allocation can crash. */
 #ifndef HOLDFAST_RAFT_ALLOCATOR_H
 #define HOLDFAST_RAFT_ALLOCATOR_H
 
-/* Call it before other threads start. */
+/* Must be called before other threads start. */
 void allocator_install(void);
 
 #endif

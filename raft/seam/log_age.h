@@ -1,7 +1,8 @@
-/* How far back the log reaches in time: nothing is to stay in it for longer than a day.
+/* Tracks the age of Raft log entries, so that none stays in the log for more than a day.
  *
- * Time is that of the entries. libraft removes whole files, and ends one at each log checkpoint; so
- * there is a checkpoint now and then, however little is written. Pure. */
+ * Ages are measured by the entries' timestamps. libraft removes only whole segment files, and
+ * closes one at each log checkpoint, so checkpoints are taken periodically even if little is
+ * written. No I/O. */
 #ifndef HOLDFAST_RAFT_LOG_AGE_H
 #define HOLDFAST_RAFT_LOG_AGE_H
 
@@ -12,10 +13,10 @@
 
 struct log_age {
     /* Private. */
-    uint64_t newest_ms;     /* The time of the last entry. */
-    uint64_t checkpoint_ms; /* That of the last one at the last checkpoint; 0: this process has not
-                               appended any. */
-    /* The first entries of each hour; rising. */
+    uint64_t newest_ms; /* The timestamp of the last entry. */
+    /* @newest_ms at the last checkpoint, or at this process's first append; 0 before that. */
+    uint64_t checkpoint_ms;
+    /* The first entry of each hour, oldest first. */
     unsigned n_marks;
     struct {
         uint64_t index;
@@ -23,14 +24,15 @@ struct log_age {
     } marks[LOG_AGE_MARKS];
 };
 
-/* An entry that the log had at the start, or one that is appended; in order, but for those that
- * take the place of others. */
+/* Record an entry that was loaded at startup, or appended. Indexes must increase, except when an
+ * entry overwrites a truncated one. */
 void log_age_load(struct log_age *age, uint64_t index, uint64_t time_ms);
 void log_age_append(struct log_age *age, uint64_t index, uint64_t time_ms);
 
 bool log_age_wants_checkpoint(const struct log_age *age);
 
-/* One is taken at @index: how many entries up to there are young enough to stay, at least 1. */
+/* Record a checkpoint at @index. Returns how many entries up to @index are young enough to keep,
+ * at least 1. */
 uint64_t log_age_checkpoint(struct log_age *age, uint64_t index);
 
 #endif

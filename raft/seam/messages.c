@@ -7,10 +7,10 @@
 /* Entries are added to a frame up to this size; a single one may be larger. */
 #define FULL_BYTES (2u << 20)
 
-/* Of an entry without its data. */
+/* The encoded size of an entry, excluding its data. */
 #define ENTRY_BYTES 13u
 
-/* Of a member's name in a configuration: 16 digits. */
+/* Buffer size for a member's address in a libraft configuration, which is its id in hex. */
 #define ADDRESS_BYTES 32u
 
 _Static_assert(FULL_BYTES + LIMIT_COMMAND_BYTES + (64u << 10) < LIMIT_FRAME_BYTES,
@@ -94,7 +94,8 @@ static unsigned put_entries(struct buffer *bytes, const struct raft_append_entri
     return i;
 }
 
-/* Those behind the first ones are a message of their own, that follows from the one before. */
+/* If the entries are split across frames, each frame is a complete AppendEntries whose previous
+ * index and term name the last entry of the frame before. */
 static bool put_append(struct buffer *bytes, const struct raft_append_entries *append,
                        unsigned *entry)
 {
@@ -109,7 +110,7 @@ static bool put_append(struct buffer *bytes, const struct raft_append_entries *a
     return *entry == append->n_entries;
 }
 
-/* The bytes of all, each at a multiple of 8; 0 if they are not as they should be. */
+/* Return the total data size of @n entries, each padded to 8 bytes, or 0 if they are malformed. */
 static size_t measure_entries(struct wire_reader reader, unsigned n)
 {
     size_t size = 0;
@@ -117,7 +118,7 @@ static size_t measure_entries(struct wire_reader reader, unsigned n)
     for (unsigned i = 0; i < n; i++) {
         uint8_t type;
 
-        (void)wire_get_u64(&reader); /* The term. */
+        (void)wire_get_u64(&reader); /* Skip the term. */
         type = wire_get_u8(&reader);
         if (type != RAFT_COMMAND && type != RAFT_BARRIER && type != RAFT_CHANGE) {
             return 0;
@@ -142,7 +143,7 @@ static void get_entries(struct wire_reader *reader, struct raft_append_entries *
     }
     batch = raft_malloc(size);
     append->entries = raft_calloc(n, sizeof *append->entries);
-    CHECK(batch != NULL && append->entries != NULL); /* raft_malloc() is malloc(); see memory.h. */
+    CHECK(batch != NULL && append->entries != NULL); /* Allocation cannot fail (allocator.h). */
     append->n_entries = n;
     for (unsigned i = 0; i < n; i++) {
         struct raft_entry *entry = &append->entries[i];
@@ -190,7 +191,7 @@ static void get_append_result(struct wire_reader *reader, struct raft_append_ent
     result->capacity = wire_get_u16(reader);
 }
 
-/* --- Checkpoints of the log --- */
+/* --- InstallSnapshot (log checkpoints) --- */
 
 static void put_install(struct buffer *bytes, const struct raft_install_snapshot *install)
 {
@@ -225,7 +226,7 @@ static void get_server(struct wire_reader *reader, struct raft_configuration *co
     }
     memcpy(address, text.data, text.size);
     address[text.size] = '\0';
-    /* Refuses a second one of the same id or address, and a role that there is not. */
+    /* libraft rejects a duplicate id or address, and an invalid role. */
     reader->failed = raft_configuration_add(configuration, id, address, role) != 0;
 }
 
@@ -246,17 +247,17 @@ static void get_install(struct wire_reader *reader, struct raft_install_snapshot
         get_server(reader, &install->conf);
     }
     data = wire_get_bytes(reader);
-    if (reader->failed || data.size == 0) { /* It points to the state, and so is never empty. */
+    if (reader->failed || data.size == 0) { /* A log checkpoint's data is never empty. */
         reader->failed = true;
         return;
     }
     install->data.base = raft_malloc(data.size);
-    CHECK(install->data.base != NULL); /* As above. */
+    CHECK(install->data.base != NULL); /* Allocation cannot fail (allocator.h). */
     install->data.len = data.size;
     memcpy(install->data.base, data.data, data.size);
 }
 
-/* --- All --- */
+/* --- TimeoutNow, and dispatch by message type --- */
 
 static void put_timeout(struct buffer *bytes, const struct raft_timeout_now *timeout)
 {
@@ -276,7 +277,7 @@ static void get_timeout(struct wire_reader *reader, struct raft_timeout_now *tim
 
 bool message_encode(const struct raft_message *message, unsigned *entry, struct buffer *bytes)
 {
-    wire_put_u8(bytes, (uint8_t)message->type); /* Those numbers are libraft's on the wire, too. */
+    wire_put_u8(bytes, (uint8_t)message->type); /* libraft's wire format has the same numbers. */
     switch (message->type) {
     case RAFT_APPEND_ENTRIES:
         return put_append(bytes, &message->append_entries, entry);
@@ -296,7 +297,7 @@ bool message_encode(const struct raft_message *message, unsigned *entry, struct 
         put_timeout(bytes, &message->timeout_now);
         return true;
     }
-    CHECK(message->type == RAFT_TIMEOUT_NOW); /* There are no others. */
+    CHECK(message->type == RAFT_TIMEOUT_NOW); /* The switch covers all message types. */
     return true;
 }
 

@@ -1,9 +1,9 @@
-/* libraft's messages, as they travel on encrypted connections between nodes (FRAME_MESSAGE); on
- * plain ones libraft writes them itself.
+/* Encodes and decodes libraft's messages for encrypted connections (FRAME_MESSAGE). On plain
+ * connections, libraft encodes them itself.
  *
- *   message    u8 type, u8 version, fields (little-endian, lengths in front)
+ *   message    u8 type, u8 version, fields (little-endian, length-prefixed)
  *
- * Pure functions of one thread. */
+ * No I/O. Use from one thread only. */
 #ifndef HOLDFAST_RAFT_MESSAGES_H
 #define HOLDFAST_RAFT_MESSAGES_H
 
@@ -12,13 +12,15 @@
 #include "base/core/buffer.h"
 #include "base/core/error.h"
 
-/* Append @message. Log entries may be too many for one frame: these begin with the one at *@entry,
- * 0 at first, which is moved on. False: there are more, for another frame. */
+/* Append the encoded @message to @bytes. Its log entries may not fit in one frame, so encoding
+ * starts at entry *@entry (initially 0) and advances it. Returns false if entries remain for
+ * another frame. */
 bool message_encode(const struct raft_message *message, unsigned *entry, struct buffer *bytes);
 
-/* All but who sent it. Memory is raft_malloc()'s, as libraft wants it. STATUS_CORRUPT. */
+/* Decode all fields except the sender. Allocates with raft_malloc(), as libraft requires.
+ * Returns STATUS_CORRUPT if @bytes is malformed. */
 MUST_USE enum status message_decode(struct slice bytes, struct raft_message *message);
-/* If libraft does not get it. */
+/* Free a message that is not passed to libraft. */
 void message_close(struct raft_message *message);
 
 #endif

@@ -1,13 +1,14 @@
-/* What this node knows to be committed, and whether another member's entries fit it (rule 25).
- * That comparison needs two histories to have different terms (rule 26). */
+/* Tracks which entries this node knows to be committed, and detects conflicting entries from
+ * other members (rule 25). This relies on forked histories having different terms (rule 26). */
 #include "base/core/mutation.h"
 #include "raft/seam/seam_private.h"
 
 #define TERM_EPOCH_S 1577836800U /* 2020-01-01. */
 
-/* A node that has known no leader since its start may run on an old copy of its disk, so the next
- * terms may already have had leaders. The time in seconds is above those terms. A new cluster has
- * no such past. Whatever the clock says, terms must fit into 32 bits (raft/protocols/drafts.c). */
+/* A node that has known no leader since startup may be running on an old copy of its disk, so
+ * the next terms may already have been used. Skipping to the time in seconds gets past them. A new
+ * cluster (term 1) skips nothing. Terms must fit in 32 bits even with a wrong clock
+ * (raft/protocols/drafts.c). */
 uint64_t seam_terms_to_skip(const struct seam *seam, uint64_t term)
 {
     const bool has_known_leader = seam->heard_term != 0 || seam->leader_term != 0;
@@ -38,7 +39,7 @@ const struct terms *seam_terms(const struct seam *seam)
     return &seam->terms;
 }
 
-/* 0 stands for an unknown term. */
+/* Return the entry with the higher index, ignoring an entry whose term is unknown (0). */
 static struct seam_entry later(struct seam_entry a, struct seam_entry b)
 {
     return b.term != 0 && (a.term == 0 || b.index > a.index) ? b : a;
@@ -54,7 +55,8 @@ static bool contains(const struct seam *seam, struct seam_entry entry)
     return entry.term != 0 && seam_term_of(seam, entry.index) == entry.term;
 }
 
-/* A log that has lost the remembered entry has no copy of it that would be worth a conflict. */
+/* The entry remembered from an earlier process counts only if the log still contains it.
+ * Otherwise this node has no copy to protect, and a conflict would serve no purpose. */
 struct seam_entry seam_kept(struct seam *seam)
 {
     const struct seam_entry none = {.index = 0};
@@ -74,8 +76,8 @@ struct seam_entry seam_settled(struct seam *seam)
     return later(later(kept, entry_at(seam, seam->commit_index)), state);
 }
 
-/* Of an index below the settled one; 0: unknown. After a state transfer, the log may hold entries
- * that were never committed. */
+/* Return the committed term at @index, which is below @settled, or 0 if unknown. The log alone
+ * is not proof: after a state transfer, it may hold entries that were never committed. */
 static uint64_t committed_term(struct seam *seam, struct seam_entry settled, uint64_t index)
 {
     uint64_t noted = index < seam->raft.trail.snapshot.index ? terms_find(&seam->terms, index) : 0;
@@ -112,7 +114,8 @@ bool seam_contradicts(struct seam *seam, struct seam_entry entry)
     return contradicts(seam, seam_settled(seam), entry);
 }
 
-/* Terms do not decrease, so the first entry after the settled one speaks for the rest. */
+/* Terms never decrease along the log, so checking can stop at the first entry at or after
+ * @settled. */
 static bool appends_other_history(struct seam *seam, struct seam_entry settled,
                                   const struct raft_append_entries *append)
 {
@@ -127,7 +130,7 @@ static bool appends_other_history(struct seam *seam, struct seam_entry settled,
     return true;
 }
 
-/* A leader from before the settled entry's term is merely deposed. */
+/* A leader whose term is below the settled entry's is merely stale, which is not a fork. */
 bool seam_is_of_other_history(struct seam *seam, const struct raft_message *message)
 {
     const struct raft_install_snapshot *install = &message->install_snapshot;

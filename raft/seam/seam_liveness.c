@@ -1,9 +1,9 @@
-/* Keeps a slow or long link from being taken for a failure (rules 12 and 23). */
+/* Keeps a slow or high-latency link from being mistaken for a failure (rules 12 and 23). */
 #include "raft/seam/seam_private.h"
 
 #include "base/core/mutation.h"
 
-/* A success with index 0 counts as contact, and acknowledges nothing. */
+/* Build a successful response with index 0, which counts as contact but acknowledges no entry. */
 static struct raft_message empty_response(const struct raft_server *server, uint64_t term)
 {
     return (struct raft_message){
@@ -14,7 +14,8 @@ static struct raft_message empty_response(const struct raft_server *server, uint
     };
 }
 
-/* Is the next complete message after the one at @last_ms overdue, but still credible? */
+/* True if the last complete message, at @last_ms, is at least a heartbeat old, but recent enough
+ * for a partial message to count as contact. */
 static bool is_overdue(const struct seam *seam, uint64_t last_ms, uint64_t now_ms)
 {
     return now_ms - last_ms >= seam->options.heartbeat_ms && now_ms - last_ms <= LIMIT_ARRIVAL_MS;
@@ -64,8 +65,9 @@ void seam_peer_sending(struct seam *seam, uint64_t id)
     }
 }
 
-/* libraft draws its random timeout again at each change. Frequent changes would make every node's
- * timer expire at the low end of the range, and so at the same time. */
+/* Ignore small changes, because libraft redraws its randomized timeout at each one. With
+ * frequent redraws, all nodes' timers would expire near the low end of the range, and so at the
+ * same time. */
 void seam_set_election_timeout(struct seam *seam, unsigned timeout_ms)
 {
     const unsigned current_ms = seam->raft.election_timeout;
@@ -78,9 +80,9 @@ void seam_set_election_timeout(struct seam *seam, unsigned timeout_ms)
     }
 }
 
-/* libraft connects when it first sends, which takes two round trips, and followers send nothing to
- * each other. It also loses its first message to a node that has restarted, which could be a vote.
- * Every node ignores a response of term 0. */
+/* Followers never message each other, and libraft connects only on first use, which takes two
+ * round trips. It also loses its first message to a restarted node, which could be a vote. So send
+ * a response with term 0, which every node ignores. */
 void seam_keep_connected(struct seam *seam, uint64_t id)
 {
     const struct raft_server *server = seam_server(seam, id);

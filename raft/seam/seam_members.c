@@ -1,4 +1,4 @@
-/* What the seam does about leadership and membership. */
+/* Leadership transfer, elections and configuration changes. */
 #include <raft.h>
 
 #include "base/core/check.h"
@@ -17,7 +17,7 @@ static void on_transferred(struct raft_transfer *request)
     raft_free(request);
 }
 
-/* The voter whose log is longest. */
+/* Return the other voter with the highest match index, or 0 if there is none. */
 static uint64_t best_successor(struct seam *seam)
 {
     uint64_t best = 0;
@@ -47,8 +47,9 @@ static enum status order_transfer(struct seam *seam, uint64_t id)
     return seam_status(rv);
 }
 
-/* libraft would send its order after the successor's next acknowledgment, and a successor that is
- * still writing later entries ignores the order. */
+/* A transfer must wait until the successor has stored the whole log. libraft would send
+ * TimeoutNow after the next acknowledgment, and a successor that is still writing later entries
+ * ignores it. */
 static bool has_stored_log(struct seam *seam, uint64_t id)
 {
     if (MUTATION(handover_without_waiting)) {
@@ -97,7 +98,8 @@ void seam_continue_transfer(struct seam *seam)
     seam->successor = 0;
 }
 
-/* libraft keeps its old leader in a newer term, until it hears from the next one. */
+/* True if this node has voted in a term whose leader it has not heard yet. libraft still reports
+ * the old leader then. */
 static bool has_voted_for_successor(const struct seam *seam)
 {
     if (MUTATION(rule12_voter_deposes_successor)) {
@@ -106,7 +108,7 @@ static bool has_voted_for_successor(const struct seam *seam)
     return seam->heard_term != seam->raft.current_term && seam->raft.voted_for != 0;
 }
 
-/* libraft does so when the leader hands over, so it is told that this one did. */
+/* libraft starts an election at once on TimeoutNow, so fake that message from the old leader. */
 enum status seam_stand(struct seam *seam, uint64_t leader_id)
 {
     struct raft *raft = &seam->raft;
@@ -150,8 +152,8 @@ bool seam_allows_ballot(const struct seam *seam, const struct raft_message *mess
            seam->options.allows_ballot(seam->options.data, &ballot);
 }
 
-/* The pre-vote keeps this from disturbing a leader. It ends after one election timeout, because a
- * slow network needs the whole timeout for an election. */
+/* Pre-vote keeps the early election from disturbing a live leader. The speed-up ends one
+ * election timeout after startup, because a slow network needs the full timeout for an election. */
 void seam_hasten_first_election(struct seam *seam)
 {
     struct raft *raft = &seam->raft;
@@ -173,9 +175,9 @@ void seam_hasten_first_election(struct seam *seam)
     }
 }
 
-/* libraft asks once at most, and not at all when leadership was handed over. From then on it begins
- * a new term, and writes it to the disk, for each attempt: several times a second while too few
- * others are there. */
+/* Force a pre-vote before each new election attempt. libraft runs at most one, and none after a
+ * leadership transfer. It would then start and persist a new term for each attempt, several times a
+ * second while no majority is reachable. */
 void seam_ask_before_standing(struct seam *seam)
 {
     struct raft *raft = &seam->raft;
@@ -203,11 +205,11 @@ bool seam_may_change(const struct seam *seam)
 
 static void on_changed(struct raft_change *request, int status)
 {
-    (void)status; /* What the configuration is, everybody sees there. */
+    (void)status; /* Callers read the outcome from the configuration itself. */
     raft_free(request);
 }
 
-/* What comes before a call of libraft that changes the configuration. */
+/* Check that the configuration may be changed now, and allocate the request for libraft. */
 static enum status begin_change(struct seam *seam, struct raft_change **request)
 {
     if (seam->failed || seam->raft.state != RAFT_LEADER) {
@@ -216,7 +218,7 @@ static enum status begin_change(struct seam *seam, struct raft_change **request)
     if (!seam_may_change(seam)) {
         return STATUS_BUSY;
     }
-    seam_observe(seam); /* What comes before this entry belongs to the barrier. */
+    seam_observe(seam); /* Record barrier_index before the new entry is appended. */
     *request = seam_new(sizeof **request);
     return STATUS_OK;
 }
@@ -227,7 +229,8 @@ static enum status end_change(struct seam *seam, struct raft_change *request, in
         return rv == 0 ? STATUS_OK : STATUS_IO;
     }
     if (seam->raft.legacy.change == request) {
-        seam->raft.legacy.change = NULL; /* libraft leaves it there, and then refuses others. */
+        /* libraft leaves the failed change pending, which would block all later ones. */
+        seam->raft.legacy.change = NULL;
     }
     raft_free(request);
     return rv == RAFT_BADROLE || rv == RAFT_DUPLICATEID ? STATUS_EXISTS
@@ -273,6 +276,6 @@ enum status seam_remove(struct seam *seam, uint64_t id)
     if (status != STATUS_OK) {
         return status;
     }
-    CHECK(id != seam->raft.id); /* It hands leadership over before. */
+    CHECK(id != seam->raft.id); /* A leader hands over before it is removed. */
     return end_change(seam, request, raft_remove(&seam->raft, request, id, on_changed));
 }

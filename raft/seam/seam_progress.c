@@ -1,13 +1,13 @@
-/* Makes a leader send entries again that a member has acknowledged and then lost (rule 24).
+/* Makes the leader resend entries that a member acknowledged and then lost (rule 24).
  *
- * libraft never lowers a member's match index within a term, and has no function for it. A new
- * term is no way out: the member does not vote until it has those entries. */
+ * libraft never lowers a member's match index within a term, and has no function to do so. Starting
+ * a new term would not help, because the member does not vote until it has those entries. */
 #include "base/os/log.h"
 #include "raft/seam/seam_private.h"
 
-/* As in src/progress.h of libraft 0.22, which raft.h only declares. */
+/* Copied from src/progress.h of libraft 0.22; raft.h only declares this struct. */
 struct raft_progress {
-    unsigned short state; /* 0: probing. */
+    unsigned short state; /* 0 is the probe state. */
     unsigned short catch_up;
     unsigned short features;
     unsigned short capacity;
@@ -45,7 +45,7 @@ void seam_forget_acknowledged(struct seam *seam, uint64_t id)
                           "only from the next leader: run \"holdfast transfer\"");
         return;
     }
-    /* As at the beginning of a term. */
+    /* Reset the member's progress to its values at the start of a term. */
     progress->state = 0;
     progress->next_index = raft_last_index(raft) + 1;
     progress->match_index = 0;

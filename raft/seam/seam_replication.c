@@ -1,4 +1,4 @@
-/* Connects libraft's replication with the members' windows (window.h, rule 22). */
+/* Applies the per-member flow control windows (window.h, rule 22) to libraft's replication. */
 #include "raft/seam/seam_private.h"
 
 struct window *seam_window(const struct seam *seam, struct seam_peer *peer)
@@ -10,8 +10,8 @@ struct window *seam_window(const struct seam *seam, struct seam_peer *peer)
     return &peer->window;
 }
 
-/* libraft has one limit for all members, and references each entry that it offers. A fixed high
- * limit would make every proposal pay for that on behalf of a dead member. */
+/* libraft has one in-flight limit for all members, and takes a reference to each entry that it
+ * offers. With a fixed high limit, a dead member would add that cost to every proposal. */
 void seam_limit_offers(struct seam *seam)
 {
     const struct raft_configuration *configuration = &seam->raft.configuration;
@@ -45,9 +45,11 @@ static uint64_t free_bytes_of(struct seam *seam, const struct window *window)
             used += seam->sizes[index % SEAM_SIZES];
         }
     } else if (n_in_flight > 1) {
-        return 0; /* Their sizes are not known any more. */
+        return 0; /* The sizes of the entries in flight are no longer known. */
     } else if (n_in_flight == 1) {
-        used = window->last_bytes; /* A second entry is always allowed, so it may never drain. */
+        /* Do not wait for an empty window. That may never happen, because a second entry is
+         * always allowed. */
+        used = window->last_bytes;
     }
     return used < seam->options.window_bytes ? seam->options.window_bytes - used : 0;
 }
@@ -58,8 +60,9 @@ void seam_trim_offer(struct seam *seam, struct window *window, struct raft_appen
                 append->n_entries == 0 ? 0 : free_bytes_of(seam, window), seam->io->time(seam->io));
 }
 
-/* Make libraft offer the entries after the member's match index again. While it pipelines, any
- * rejection does that. In its other states it needs no rewind, and ignores this index. */
+/* Make libraft offer the entries after the member's match index again, by faking a rejection. In
+ * pipeline mode, any rejection does that. In other modes, libraft needs no rewind and ignores the
+ * rejected index UINT64_MAX. */
 static void rewind_offers(struct seam *seam, const struct raft_message *response)
 {
     struct raft_message rejection = *response;
@@ -90,7 +93,7 @@ void seam_note_response(struct seam *seam, struct raft_message *response)
     if (result->last_log_index > last_index) {
         result->last_log_index = last_index;
     }
-    /* libraft would go back before the match index, and stay there (rule 8). */
+    /* With a hint below the match index, libraft would rewind there and get stuck (rule 8). */
     if (result->rejected != 0 && result->last_log_index < window->match_index) {
         result->last_log_index = window->match_index;
     }

@@ -1,19 +1,19 @@
-/* What libraft sends to the others, and what it is told of that.
+/* Wraps libraft's send function, to correct, trim or drop outgoing messages.
  *
- * A message that cannot be sent is never an error, as libraft would skip what stands behind it: its
- * callback comes later. */
+ * A send never fails synchronously, because libraft would then skip its remaining messages. The
+ * failure is reported later, through the callback. */
 #include "raft/seam/seam_private.h"
 
 #include "base/core/check.h"
 #include "base/core/mutation.h"
 #include "raft/log/loaded.h"
 
-/* What a message costs beside its entries. */
+/* The bytes charged for a message, in addition to its entries. */
 #define MESSAGE_OVERHEAD_BYTES 128u
 
 struct send {
     struct raft_io_send real;
-    struct link link; /* In seam->unsent. */
+    struct link link; /* In seam->unsent or seam->taken. */
     struct seam *seam;
     struct raft_io_send *request;
     raft_io_send_cb cb;
@@ -44,7 +44,7 @@ struct seam_peer *seam_peer(struct seam *seam, uint64_t id)
             return peer;
         }
         if (unused == NULL && peer->queued_bytes == 0 && seam_server(seam, peer->id) == NULL) {
-            unused = peer; /* Free, or of one that was removed. */
+            unused = peer; /* The slot is free, or belongs to a removed member. */
         }
     }
     if (unused != NULL) {
@@ -65,8 +65,8 @@ static size_t size_of(const struct raft_message *message)
     return size;
 }
 
-/* Where the leader should continue after this node has rejected the index @rejected. libraft goes
- * back through conflicting entries by one per round trip. */
+/* Return the index after which the leader should retry, when this node rejects the index
+ * @rejected. On its own, libraft backs up through conflicting entries one per round trip. */
 static uint64_t hint_for(struct seam *seam, uint64_t rejected)
 {
     uint64_t last = raft_last_index(&seam->raft);
@@ -86,15 +86,15 @@ static uint64_t hint_for(struct seam *seam, uint64_t rejected)
     return rejected - common > SEAM_CONFLICT_ENTRIES ? rejected - SEAM_CONFLICT_ENTRIES : common;
 }
 
-/* Correct what libraft says wrongly. */
+/* Correct the fields of an outgoing message that libraft fills in wrongly. */
 static void amend(struct seam *seam, struct raft_message *message)
 {
     struct raft_request_vote_result *vote = &message->request_vote_result;
     struct raft_install_snapshot *install = &message->install_snapshot;
     struct raft_append_entries_result *result = &message->append_entries_result;
 
-    /* A refused candidate must learn a higher term, also from the answer to a pre-vote, or a node
-     * with a long log and a low term and one with a short log and a high term refuse each other
+    /* A rejected candidate must learn of a higher term, even in a pre-vote. Otherwise a node
+     * with a long log and a low term, and one with a short log and a high term, reject each other
      * forever. */
     if (message->type == RAFT_REQUEST_VOTE_RESULT && vote->pre_vote && !vote->vote_granted &&
         vote->term < seam->raft.current_term) {
@@ -103,13 +103,13 @@ static void amend(struct seam *seam, struct raft_message *message)
     if (MUTATION(votes_for_all) && message->type == RAFT_REQUEST_VOTE_RESULT && !vote->pre_vote) {
         vote->vote_granted = true;
     }
-    /* The snapshot that was read may be newer than the one that the term was taken from. */
+    /* libraft may have taken last_term from an older checkpoint than the one it then loaded. */
     if (message->type == RAFT_INSTALL_SNAPSHOT && install->last_index == seam->loaded_index) {
         install->last_term = seam->loaded_term;
     }
-    /* Where it refuses entries that its log does not reach yet, libraft leaves the end of its log,
-     * from which the leader is to go on, as it was on the stack. By chance the leader would begin
-     * so far back that it offers its state instead. */
+    /* When libraft rejects entries beyond the end of its log, it leaves last_log_index
+     * uninitialized. The leader could then back up so far that it offers a state transfer instead
+     * of entries. */
     if (message->type == RAFT_APPEND_ENTRIES_RESULT && result->rejected != 0) {
         result->last_log_index = hint_for(seam, result->rejected);
         if (MUTATION(rule8_wrong_hint)) {
@@ -118,12 +118,13 @@ static void amend(struct seam *seam, struct raft_message *message)
     }
 }
 
-/* Does it hold a configuration with this leader as the only voter, that is not in its own log on
- * disk yet?
+/* True if this leader is the sole voter, and @message has a configuration that it has not
+ * persisted.
  *
- * Before that it must not be told: if the leader lost it, and the other voter of before had it, the
- * leader would need that one's vote, which is refused to the shorter log, and the other never asks
- * for any. It is sent again when it was stored. With more voters the others are enough. */
+ * Such a message must be held back. If the leader lost the entry in a crash and the former voter
+ * had it, the leader would need that node's vote, which is denied to a shorter log, while that node
+ * would never campaign itself. The entry is resent once persisted. With more voters, the others can
+ * elect a leader. */
 static bool tells_unstored_change(const struct seam *seam, const struct raft_message *message)
 {
     const struct raft_append_entries *append = &message->append_entries;
@@ -141,7 +142,8 @@ static bool tells_unstored_change(const struct seam *seam, const struct raft_mes
     return false;
 }
 
-/* A node that waits for state says nothing that could count towards a majority. */
+/* A node that awaits a state transfer sends only vote rejections, so that it never counts toward
+ * a majority. */
 static bool may_send(const struct seam *seam, const struct raft_message *message)
 {
     if (message->type == RAFT_REQUEST_VOTE && !seam_allows_ballot(seam, message)) {
@@ -166,7 +168,7 @@ static void on_sent(struct raft_io_send *real, int rv)
     cb(request, rv);
 }
 
-/* Entries that are not sent now libraft sends again later; all other messages are small. */
+/* Only AppendEntries is limited: libraft resends dropped entries, and other messages are small. */
 static bool is_queue_full(const struct seam *seam, const struct seam_peer *peer,
                           const struct raft_message *message)
 {
@@ -191,9 +193,9 @@ static enum seam_route send_by(struct seam *seam, struct send *send,
     return route;
 }
 
-/* libraft answers what a leader says of committed entries, too. That is no news to the leader,
- * which needs it only to know that this node is there: once in a while. If the answer before got
- * lost, a heartbeat gets the next one. */
+/* True if @message repeats a recent acknowledgment, and can be dropped. libraft also responds to
+ * pure commit notifications, but the leader needs only an occasional response as a sign of life. If
+ * the earlier one was lost, the next heartbeat triggers another. */
 static bool is_told(struct seam *seam, const struct raft_message *message)
 {
     const struct raft_append_entries_result *result = &message->append_entries_result;
@@ -202,7 +204,9 @@ static bool is_told(struct seam *seam, const struct raft_message *message)
     if (message->type != RAFT_APPEND_ENTRIES_RESULT) {
         return false;
     }
-    if (MUTATION(announced_without_end)) { /* Either side alone would end it. */
+    /* This bug is planted on both the leader and the follower side, because either side's check
+     * alone would end the message loop. */
+    if (MUTATION(announced_without_end)) {
         return false;
     }
     if (message->server_id == seam->told_id && result->term == seam->told.term &&
@@ -246,7 +250,8 @@ static enum seam_route route_append(struct seam *seam, struct send *send, struct
 
     seam->append_version = append->version;
     seam_trim_offer(seam, window, append);
-    /* Such an empty message is only of use as a heartbeat, for which libraft takes it. */
+    /* An empty message here is useful only as a heartbeat, and libraft counts it as one. So drop
+     * it only if the member was sent another message recently. */
     if (append->n_entries == 0 && (seam->is_proposing || seam->is_rewinding) &&
         seam->io->time(seam->io) - peer->sent_ms < seam->options.heartbeat_ms / 2) {
         return SEAM_ROUTE_TAKEN;
@@ -278,7 +283,7 @@ int seam_on_send(struct raft_io *io, struct raft_io_send *request,
     route = peer != NULL && message->type == RAFT_APPEND_ENTRIES
                 ? route_append(seam, send, peer, &amended)
                 : route_message(seam, send, peer, &amended);
-    if (route != SEAM_ROUTE_IO) { /* libraft expects no callback within its call. */
+    if (route != SEAM_ROUTE_IO) { /* libraft expects no callback during send(). */
         queue_push(route == SEAM_ROUTE_TAKEN ? &seam->taken : &seam->unsent, &send->link);
     }
     return 0;
@@ -286,19 +291,19 @@ int seam_on_send(struct raft_io *io, struct raft_io_send *request,
 
 static void on_own_sent(struct raft_io_send *request, int status)
 {
-    (void)status; /* If it is lost, the next message or heartbeat says the same. */
+    (void)status; /* If the message is lost, the next message or heartbeat makes up for it. */
     raft_free(request);
 }
 
 void seam_send_own(struct seam *seam, const struct raft_message *message)
 {
-    /* That never fails. */
+    /* seam_on_send() never fails. */
     (void)seam_on_send(seam->io, seam_new(sizeof(struct raft_io_send)), message, on_own_sent);
 }
 
-/* An empty AppendEntries behind what is committed: on the same stream, so the entries come before
- * it. libraft's own way would be a tick with a heartbeat of 0, which also takes every follower for
- * lost that has not answered since the tick before. */
+/* Announce the commit index with an empty AppendEntries. It uses the same stream as the entries,
+ * so it arrives after them. The alternative, a libraft tick with a heartbeat timeout of 0, would
+ * also treat every follower that has not responded since the previous tick as unreachable. */
 void seam_announce_to(struct seam *seam, struct seam_peer *peer, const struct raft_server *server)
 {
     struct raft_message message = {

@@ -10,7 +10,7 @@ uint64_t terms_newest(const struct terms *terms)
     return terms->n == 0 ? 0 : terms->ranges[terms->n - 1].term;
 }
 
-/* Can @range be the next one? */
+/* True if @range is valid, and follows the newest range in both term and index. */
 static bool continues(const struct terms *terms, struct term_range range)
 {
     return range.term > terms_newest(terms) && range.first <= range.last &&
@@ -28,7 +28,8 @@ void terms_note(struct terms *terms, uint64_t index, uint64_t term)
         terms->n--;
     }
     if (terms_newest(terms) == term) {
-        terms->ranges[terms->n - 1].last = index; /* Terms never decrease, so there is no gap. */
+        /* Terms never decrease, so any skipped entries have this term too. */
+        terms->ranges[terms->n - 1].last = index;
         return;
     }
     if (!continues(terms, range)) {

@@ -8,8 +8,8 @@
  *       ^                                                                |
  *       +-------------------- an entry is acknowledged ------------------+
  *
- * One lost message causes a rejection of each message after it. The two states keep those from
- * each causing a window of copies. The consensus thread. */
+ * After one lost message, the member rejects every later one. PROBING and TESTING keep each of
+ * those rejections from resending a whole window. For the consensus thread only. */
 #ifndef HOLDFAST_RAFT_WINDOW_H
 #define HOLDFAST_RAFT_WINDOW_H
 
@@ -18,7 +18,7 @@
 
 #include <raft.h>
 
-#define WINDOW_MIN_ENTRIES  2u /* Allowed whatever their size. */
+#define WINDOW_MIN_ENTRIES  2u /* This many may be in flight, whatever their size. */
 #define WINDOW_TEST_ENTRIES 8u
 #define WINDOW_MAX_ENTRIES  1024u
 #define WINDOW_SILENT_MS    1000u /* After a longer silence, a member gets only empty messages. */
@@ -29,12 +29,13 @@ enum window_state {
     WINDOW_TESTING, /* At most WINDOW_TEST_ENTRIES are sent. */
 };
 
-/* Zero it for each term. */
+/* Zero-initialize at the start of each term. */
 struct window {
     uint64_t match_index; /* The last entry that the member acknowledged. */
-    uint64_t sent_index;  /* The last entry that it has, or that is on its way; 0: unknown. */
+    uint64_t sent_index;  /* The last entry that the member has or was sent; 0 if unknown. */
     uint64_t last_bytes;  /* The size of the entry that was sent last. */
-    /* libraft may count entries as sent that were not. The owner rewinds libraft, and clears it. */
+    /* Set if libraft may count unsent entries as sent. The owner then rewinds libraft and clears
+     * this flag. */
     bool has_withheld;
     bool has_responded;
     uint64_t responded_ms;
@@ -48,7 +49,7 @@ void window_respond(struct window *window, const struct raft_append_entries_resu
 
 bool window_is_silent(const struct window *window, uint64_t now_ms);
 
-/* Will the member have the entry at @index when a message that is sent now arrives? */
+/* True if the member will have the entry at @index by the time a message sent now arrives. */
 bool window_has_sent(const struct window *window, uint64_t index);
 
 /* Reduce @append to what may be sent now. @sent_term is the term of the entry at sent_index, or 0
@@ -56,7 +57,7 @@ bool window_has_sent(const struct window *window, uint64_t index);
 void window_trim(struct window *window, struct raft_append_entries *append, uint64_t sent_term,
                  uint64_t free_bytes, uint64_t now_ms);
 
-/* A connection has accepted the trimmed @append, or has not. */
+/* Report that the trimmed @append was handed to a connection, or could not be sent. */
 void window_sent(struct window *window, const struct raft_append_entries *append);
 void window_unsent(struct window *window, const struct raft_append_entries *append);
 
