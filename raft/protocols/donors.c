@@ -1,13 +1,13 @@
 #include "raft/protocols/donors.h"
 
-/* How gladly @peer is asked for its state: a leader has other things to do. */
+/* Rank @peer as a donor; lower is better. The leader comes last, because it has other work. */
 static int cost_of_donor(const struct seam_view *view, const struct roster_peer *peer)
 {
     return peer->id == view->leader_id ? 2 : peer->role == NODE_ROLE_VOTER ? 1 : 0;
 }
 
-/* A new member that was given no entry yet does not know who the members are; one that was away for
- * long may know only those who are none any more. Such a one asks whoever is connected to it. */
+/* Fall back to all connected nodes, the leader last. A new member that has received no entry
+ * does not know the members yet, and one that was away for long may know only former members. */
 static unsigned linked_donors(const struct roster *roster, const struct seam_view *view,
                               uint64_t now_ms, uint64_t ids[LIMIT_MEMBERS])
 {

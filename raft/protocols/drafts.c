@@ -5,24 +5,24 @@
 #include "base/core/check.h"
 #include "base/core/memory.h"
 
-/* Drafts that are pulled at a time: each may have LIMIT_DRAFT_BYTES. */
+/* The maximum number of concurrent pulls. Each reply can be as large as LIMIT_DRAFT_BYTES. */
 #define PULLS     16u
 #define EXPIRE_MS 1000u
-/* Of the parts that the leader has not answered. More wait here, because a connection with more
- * than LIMIT_PEER_QUEUE_BYTES is closed. */
+/* The limit for parts that await the leader's reply. Further additions stay queued here, because
+ * a connection is closed when its queue exceeds LIMIT_PEER_QUEUE_BYTES. */
 #define SENT_BYTES (4u << 20)
-/* So long a new leader waits for what others have, plus a round trip each for their lists and for
- * the pulls. */
+/* How long a new leader waits for the other members' drafts, plus one round trip for their lists
+ * and one for the pulls. */
 #define COMPARE_MS 200u
-/* Who was told to wait for that asks again after so long. */
+/* The retry delay after the leader has replied STATUS_BUSY. */
 #define HOLD_MS 5u
 
 struct pull {
     struct link link;
     uint64_t peer;
-    uint64_t version;     /* Of its copy, ... */
-    uint32_t n_parts;     /* ... as far as it was known. */
-    struct draft_key key; /* Its slices borrow from below. */
+    uint64_t version;     /* The version of the peer's copy, as announced. */
+    uint32_t n_parts;     /* The number of parts in the peer's copy, as announced. */
+    struct draft_key key; /* Its slices point into @names. */
     uint8_t names[];
 };
 
@@ -40,9 +40,10 @@ static bool send_frame(struct drafts *drafts, uint64_t peer, const struct frame 
     return drafts->options.send(drafts->options.data, peer, frame);
 }
 
-/* --- The leader --- */
+/* --- Adding parts on the leader --- */
 
-/* @draft has new @parts from number @from on; @base is the version of those before. */
+/* Send @parts, which start at index @from of @draft, to all members but @except. @base is the
+ * version of the parts before @from. */
 static void tell_others(struct drafts *drafts, const struct draft *draft, uint64_t base,
                         uint32_t from, struct slice parts, uint64_t except)
 {
@@ -59,7 +60,8 @@ static void tell_others(struct drafts *drafts, const struct draft *draft, uint64
 
     for (unsigned i = 0; i < drafts->view.n_others; i++) {
         if (drafts->view.others[i] != except) {
-            (void)send_frame(drafts, drafts->view.others[i], &frame); /* Else it compares later. */
+            /* If this fails, the member catches up when it next compares drafts with the leader. */
+            (void)send_frame(drafts, drafts->view.others[i], &frame);
         }
     }
 }
@@ -82,7 +84,7 @@ static bool has_compared(const struct drafts *drafts, uint64_t peer)
     return false;
 }
 
-/* Has this leader what its predecessor told others? */
+/* True once this leader has collected the other members' drafts, or has given up waiting. */
 static bool is_ready(const struct drafts *drafts)
 {
     bool is_whole = queue_is_empty(&drafts->pulls) && drafts->n_pulled == 0;
@@ -94,14 +96,15 @@ static bool is_ready(const struct drafts *drafts)
            drafts->now_ms - drafts->led_ms >= COMPARE_MS + 2 * drafts->view.round_trip_ms;
 }
 
-/* The parts of an earlier attempt are over, and must not come back with those of the next. */
+/* True if @writer is another attempt of the draft's task. The earlier attempt's parts are
+ * obsolete, and must not reappear together with the new ones. */
 static bool is_of_other_attempt(const struct draft *draft, const struct draft_writer *writer)
 {
     return writer->task_id.size > 0 && slice_equals(draft->writer.task_id, writer->task_id) &&
            draft->writer.epoch != writer->epoch;
 }
 
-/* Add what a client sent to this node or another one. */
+/* On the leader: add the parts that a client sent to any node, and replicate them. */
 static enum status take(struct drafts *drafts, const struct frame_draft *add, uint32_t *n_parts)
 {
     const struct draft_key *key = &add->key;
@@ -140,10 +143,11 @@ static void on_add(struct drafts *drafts, uint64_t peer, const struct frame_draf
     if (drafts->view.is_leader) {
         frame.draft.status = take(drafts, add, &frame.draft.n_parts);
     }
-    (void)send_frame(drafts, peer, &frame); /* Else it asks again. */
+    /* If the reply is lost, the peer retries or times out. */
+    (void)send_frame(drafts, peer, &frame);
 }
 
-/* --- Who asks the leader --- */
+/* --- Forwarding additions to the leader --- */
 
 static struct draft_addition *addition_of(struct link *link)
 {
@@ -156,7 +160,7 @@ void drafts_add(struct drafts *drafts, struct draft_addition *addition)
     queue_push(&drafts->waiting, &addition->base.message.link);
 }
 
-/* It is in no queue any more. */
+/* Complete @addition, or requeue it on STATUS_BUSY. It must not be in any queue. */
 static void answer(struct drafts *drafts, struct draft_addition *addition, enum status status,
                    uint32_t n_parts)
 {
@@ -165,7 +169,7 @@ static void answer(struct drafts *drafts, struct draft_addition *addition, enum 
         drafts->hold_ms = drafts->now_ms + HOLD_MS;
         return;
     }
-    /* The first copy arrived, only its answer did not. */
+    /* After a resend, this mismatch means that the first copy was added but its reply was lost. */
     if (status == STATUS_MISMATCH && addition->was_repeated &&
         n_parts == addition->from + draft_count(addition->parts)) {
         status = STATUS_OK;
@@ -228,7 +232,7 @@ static void send_additions(struct drafts *drafts)
     }
 }
 
-/* --- Comparing --- */
+/* --- Comparing and pulling drafts --- */
 
 struct listing {
     struct drafts *drafts;
@@ -243,10 +247,11 @@ static void list_one(void *data, const struct draft *draft)
         .draft = {.key = draft->key, .version = draft->version, .n_parts = draft->n_parts},
     };
 
-    (void)send_frame(listing->drafts, listing->peer, &frame); /* Else it asks again. */
+    /* If this fails, the lists are exchanged again on the next connection. */
+    (void)send_frame(listing->drafts, listing->peer, &frame);
 }
 
-/* Tell @peer which ones this node has. */
+/* Send @peer the key, version and number of parts of each draft on this node. */
 static void list(struct drafts *drafts, uint64_t peer)
 {
     struct listing listing = {.drafts = drafts, .peer = peer};
@@ -281,7 +286,7 @@ static struct pull *new_pull(uint64_t peer, const struct draft_key *key, uint64_
     return pull;
 }
 
-/* Of @peer, or all with 0. Gives back how many there were. */
+/* Free the pulls from @peer in @queue, or all pulls if @peer is 0. Returns their number. */
 static unsigned drop_pulls(struct queue *queue, uint64_t peer)
 {
     struct pull *pull = pull_of(queue_first(queue));
@@ -300,7 +305,7 @@ static unsigned drop_pulls(struct queue *queue, uint64_t peer)
     return n;
 }
 
-/* What @peer was asked for; NULL: not for this one. */
+/* Return the outstanding pull of @key from @peer, or NULL. */
 static struct pull *find_pulled(const struct drafts *drafts, uint64_t peer,
                                 const struct draft_key *key)
 {
@@ -315,8 +320,9 @@ static struct pull *find_pulled(const struct drafts *drafts, uint64_t peer,
     return pull;
 }
 
-/* Each part that came while a copy was missing asked for all of it. One that is on the way has what
- * its sender told of before. */
+/* True if the local copy is now good enough, or the same pull is outstanding. Duplicates arise
+ * because each part that arrives after a gap queues a full pull. An outstanding pull will return
+ * all parts that its peer has announced so far. */
 static bool is_needless(const struct drafts *drafts, const struct pull *pull)
 {
     struct draft own;
@@ -341,7 +347,7 @@ static void send_pulls(struct drafts *drafts)
             continue;
         }
         if (!send_frame(drafts, pull->peer, &frame)) {
-            (void)drop_pulls(&drafts->pulls, pull->peer); /* It will tell again. */
+            (void)drop_pulls(&drafts->pulls, pull->peer); /* The peer lists them again later. */
             break;
         }
         queue_remove(&pull->link);
@@ -362,7 +368,7 @@ static void on_pull(struct drafts *drafts, uint64_t peer, const struct draft_key
         frame.draft.age_ms = (uint32_t)(drafts->now_ms - draft.changed_ms);
         frame.draft.parts = draft.parts;
     }
-    (void)send_frame(drafts, peer, &frame); /* Else it asks again. */
+    (void)send_frame(drafts, peer, &frame); /* If this is lost, the peer pulls again later. */
 }
 
 static void end_pull(struct drafts *drafts, uint64_t peer, const struct draft_key *key)
@@ -408,13 +414,13 @@ static void on_parts(struct drafts *drafts, uint64_t peer, const struct frame_dr
                          &new_pull(peer, &parts->key, parts->version, n_parts)->link);
         return;
     }
-    if (own.version == parts->version) { /* The first of them may be there already. */
+    if (own.version == parts->version) { /* Skip the parts that this node already has. */
         new = slice_from(new, draft_size(new, own.n_parts - from));
         from = own.n_parts;
     }
     draft_table_write(table, &parts->key, &parts->writer, parts->version, from, new,
                       drafts->now_ms - parts->age_ms);
-    if (drafts->view.is_leader) { /* It was pulled: the others may lack it, too. */
+    if (drafts->view.is_leader) { /* The other members may lack these parts too. */
         (void)draft_table_find(table, &parts->key, &own);
         tell_others(drafts, &own, 0, 0, own.parts, peer);
     }
@@ -423,7 +429,7 @@ static void on_parts(struct drafts *drafts, uint64_t peer, const struct frame_dr
 void drafts_peer_lost(struct drafts *drafts, uint64_t peer)
 {
     for (unsigned i = 0; i < drafts->n_compared; i++) {
-        if (drafts->compared[i] == peer) { /* What it had is told again. */
+        if (drafts->compared[i] == peer) { /* The peer will list its drafts again. */
             drafts->compared[i] = drafts->compared[--drafts->n_compared];
         }
     }
@@ -467,7 +473,8 @@ static bool has_new_leader(const struct drafts_view *old, const struct drafts_vi
                                    old->connection != new->connection);
 }
 
-/* What was sent to another leader, or on another connection, may be lost. */
+/* Requeue unanswered additions and compare drafts again. Anything sent to another leader, or on
+ * another connection, may have been lost. */
 static void begin_anew(struct drafts *drafts)
 {
     const struct frame frame = {.type = FRAME_DRAFTS_LIST};
@@ -476,8 +483,9 @@ static void begin_anew(struct drafts *drafts)
     for (; addition != NULL;
          addition = addition_of(queue_next(&drafts->sent, &addition->base.message.link))) {
         addition->was_repeated = true;
-        addition->number = drafts->next_number++; /* Or the next copy might come after a reply to
-                                                     this one, and undo what follows that. */
+        /* Renumber, so that a late reply to the old copy is ignored. Otherwise the client could
+         * add more parts, which the resent copy would then undo. */
+        addition->number = drafts->next_number++;
     }
     queue_append(&drafts->sent, &drafts->waiting);
     queue_append(&drafts->waiting, &drafts->sent);
@@ -488,7 +496,7 @@ static void begin_anew(struct drafts *drafts)
     if (!drafts->view.is_leader) {
         list(drafts, drafts->view.leader_id);
         (void)send_frame(drafts, drafts->view.leader_id,
-                         &frame); /* Else there will be another connection. */
+                         &frame); /* If this fails, it is repeated on the next connection. */
     }
 }
 

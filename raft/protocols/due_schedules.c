@@ -8,13 +8,13 @@
 #include "storage/tasks/look.h"
 
 #define REPLAN_PAGE 1000U
-/* Another leader's time zone data may differ by so much, and its run must not be repeated. */
+/* Another leader's time zone data may differ by this much. Replanning must not repeat its run. */
 #define ZONE_SLACK_MS (UINT64_C(3) * 3600 * 1000)
 
 struct search {
     uint64_t now_ms;
     struct runs_operation *runs;
-    char *missing_zone; /* Of the last one that could not be planned; empty: none. */
+    char *missing_zone; /* The time zone of the last schedule that could not be planned, or "". */
     unsigned n_seen;
 };
 
@@ -63,7 +63,8 @@ enum status due_schedules_find(struct view *view, uint64_t now_ms, struct runs_o
     return look_due_schedules(view, now_ms, take, &search);
 }
 
-/* False also if the time zone is missing: the leader reports that when the schedule is due. */
+/* True if the schedule should run earlier than planned, at @next_ms. False if its time zone is
+ * missing; the leader reports that when the schedule is due. */
 static bool find_earlier_plan(const struct schedule_row *row, uint64_t now_ms, uint64_t *next_ms)
 {
     const bool is_exact = row->last_at_ms > now_ms + DUE_SCHEDULES_SLACK_MS ||

@@ -6,9 +6,9 @@
 #include "raft/members/lag.h"
 #include "raft/model/member_name.h"
 
-#define TRANSFER_PERIOD_MS 200u   /* Between two tries to hand leadership over. */
-#define STUCK_MATCH_MS     5000u  /* A follower answers, and its log does not move. */
-#define STUCK_PERIOD_MS    60000u /* Between two times that this costs the leadership. */
+#define TRANSFER_PERIOD_MS 200u   /* The minimum interval between handover attempts. */
+#define STUCK_MATCH_MS     5000u  /* A follower that makes no progress for this long is stuck. */
+#define STUCK_PERIOD_MS    60000u /* The minimum interval between handovers for a stuck follower. */
 
 void handover_init(struct handover *handover, const struct handover_options *options)
 {
@@ -30,15 +30,15 @@ static bool is_in_leader_zone(const struct handover *handover, uint64_t id)
            leader_zones_include(handover->options.leader_zones, row->zone);
 }
 
-/* It is neither drained, damaged, in doubt, nor about to lose its vote. */
+/* True unless @peer is drained, damaged, in doubt, diverged, or about to lose its vote. */
 static bool may_lead(const struct handover *handover, const struct roster_peer *peer)
 {
     return membership_may_lead(handover->options.table, peer->id) && !peer->has_postponed &&
            !peer->is_in_doubt && !peer->has_diverged;
 }
 
-/* The voter with the longest log among those that were heard of late, and, if @only_fit, may lead.
- * A preferred zone only breaks a tie. */
+/* Return the recently heard voter with the highest match index, or 0. With @only_fit, consider
+ * only voters that pass may_lead(). A preferred zone only breaks ties. */
 static uint64_t best_successor(const struct handover *handover, bool only_fit, uint64_t now_ms)
 {
     uint64_t best = 0;
@@ -94,8 +94,8 @@ void handover_resign(struct handover *handover)
     handover->is_resigning = true;
 }
 
-/* Has this voter been behind what is committed for too long at the same place, though it answers?
- */
+/* True if @peer is a responding voter whose match index has stayed at the same value below the
+ * commit index for STUCK_MATCH_MS. */
 static bool is_stuck(struct handover *handover, struct roster_peer *peer, uint64_t now_ms)
 {
     const struct seam_view *view = handover->options.view;
@@ -112,8 +112,9 @@ static bool is_stuck(struct handover *handover, struct roster_peer *peer, uint64
     return now_ms - peer->match_ms >= STUCK_MATCH_MS;
 }
 
-/* The fault may be this leader's view of the follower, which another leader does not share. If it
- * is not, changing leaders all the time would only add to it. */
+/* A follower may be stuck because of this leader's replication state, which a new leader would
+ * not inherit. Handovers are rate-limited, because with any other cause they only make things
+ * worse. */
 void handover_watch_followers(struct handover *handover, uint64_t now_ms)
 {
     if (handover->options.view->state != SEAM_LEADER) {
@@ -158,7 +159,7 @@ static bool is_fit_for_zone(const struct handover *handover, const struct roster
            peer->lag_ms < LAG_CURRENT_MS;
 }
 
-/* Note who is unfit now, and return a voter that was fit throughout the wait; 0: none. */
+/* Update each peer's unfit_ms. Returns a voter that was fit for the whole waiting period, or 0. */
 static uint64_t watch_candidates(struct handover *handover, uint64_t now_ms)
 {
     uint64_t wait_ms = leader_zones_wait_ms(&handover->backoff, now_ms);
@@ -177,7 +178,7 @@ static uint64_t watch_candidates(struct handover *handover, uint64_t now_ms)
     return best != NULL && now_ms - handover->away_ms >= wait_ms ? best->id : 0;
 }
 
-/* A misspelled zone would otherwise go unnoticed. */
+/* Warn if no voter is in a preferred zone. A misspelled zone would otherwise go unnoticed. */
 static void warn_of_empty_zones(struct handover *handover, uint64_t now_ms)
 {
     const struct roster *roster = handover->options.roster;

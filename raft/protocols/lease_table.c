@@ -14,8 +14,8 @@ void lease_table_close(struct lease_table *table)
     *table = (struct lease_table){0};
 }
 
-/* The place of the first lease whose epoch is not below @epoch. Epochs rise, so the end is where
- * new ones go. */
+/* Return the index of the first lease with an epoch of at least @epoch. Epochs increase, so new
+ * leases normally go at the end. */
 static size_t find(const struct lease_table *table, uint64_t epoch)
 {
     size_t low = 0;
@@ -116,7 +116,7 @@ void lease_table_postpone_all(struct lease_table *table, uint64_t ms)
     }
 }
 
-/* Many may have been removed at once: they go in one pass. */
+/* Compact the array in one pass, because many leases may have been removed at once. */
 static void drop_removed(struct lease_table *table)
 {
     size_t n = 0;

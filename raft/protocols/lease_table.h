@@ -1,7 +1,7 @@
-/* The leases that the leader watches: who has one, and when it ends.
+/* The leader's table of leases and their expiry times.
  *
- * A lease ends some time after it was renewed last, never before, and later by LEASE_GRACE_MS, as a
- * renewal may still be on its way. Pure; one thread at a time. */
+ * A lease expires its TTL plus LEASE_GRACE_MS after its last renewal, never earlier. The grace
+ * period covers a renewal that is still in transit. No I/O; not thread-safe. */
 #ifndef HOLDFAST_RAFT_LEASE_TABLE_H
 #define HOLDFAST_RAFT_LEASE_TABLE_H
 
@@ -12,35 +12,35 @@
 #define LEASE_GRACE_MS 250u
 
 struct lease {
-    uint64_t epoch; /* Of the registration that has it. */
+    uint64_t epoch; /* Identifies the instance registration that holds the lease. */
     uint64_t ttl_ms;
     uint64_t end_ms;
-    bool is_ending; /* It was given as ended, and not renewed since. */
+    bool is_ending; /* lease_table_take_ended() returned it, and no renewal has followed. */
     bool is_removed;
 };
 
-/* Zeroed: empty. */
+/* A zero-initialized table is empty. */
 struct lease_table {
-    struct lease *leases; /* By epoch. */
-    size_t n;             /* Those that were removed since the last look count. */
+    struct lease *leases; /* Sorted by epoch. */
+    size_t n;             /* Includes removed leases until lease_table_take_ended() drops them. */
     size_t capacity;
 };
 
 void lease_table_close(struct lease_table *table);
 
-/* It exists. One that is new here begins now. */
+/* Add a lease whose TTL starts at @now_ms. Does nothing if the lease is already in the table. */
 void lease_table_add(struct lease_table *table, uint64_t epoch, uint64_t ttl_ms, uint64_t now_ms);
-/* Does nothing if there is none. */
+/* Does nothing if the lease is not in the table. */
 void lease_table_remove(struct lease_table *table, uint64_t epoch);
-/* Gives whether it was ending. */
+/* Restart the lease's TTL. Returns true if the lease was marked is_ending. */
 bool lease_table_renew(struct lease_table *table, uint64_t epoch, uint64_t now_ms);
 bool lease_table_is_ending(const struct lease_table *table, uint64_t epoch);
-/* Nobody could be heard for a while: each gets its full time again, or that time does not count. */
+/* For periods in which no renewal could arrive: restart every TTL, or extend every lease by @ms. */
 void lease_table_renew_all(struct lease_table *table, uint64_t now_ms);
 void lease_table_postpone_all(struct lease_table *table, uint64_t ms);
 
-/* Those that have ended, at most @most of them. They are given again after @again_ms, unless they
- * were removed or renewed. */
+/* Fill @epochs with up to @most expired leases, and return their number. Each is returned again
+ * after @again_ms, unless it is removed or renewed first. */
 size_t lease_table_take_ended(struct lease_table *table, uint64_t now_ms, uint64_t again_ms,
                               uint64_t *epochs, size_t most);
 

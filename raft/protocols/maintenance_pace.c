@@ -34,7 +34,7 @@ static uint64_t charged_ns(const struct maintenance_report *step)
     return disk_ns > step->cost_ns ? disk_ns : step->cost_ns;
 }
 
-/* A step says little about many more records than it touched, so the size at most doubles. */
+/* A small step's cost predicts a much larger step's poorly, so the size at most doubles. */
 static uint32_t next_size(const struct maintenance_report *step, uint64_t target_ms)
 {
     uint64_t most =

@@ -1,4 +1,4 @@
-/* The size of the leader's next maintenance step, and when to propose it.
+/* Chooses the size of the leader's next maintenance step, and when to propose it.
  *
  * All writes wait while a step executes, and a record costs microseconds in memory but milliseconds
  * on disk. So steps are sized by the execution time of the last one, and maintenance gets about
@@ -7,15 +7,16 @@
  * - A step should take MAINTENANCE_STEP_MS, or as long as its commit if that is longer. A slow
  *   commit therefore never shrinks the steps.
  * - The pause between two steps, which includes the commit, is as long as a step.
- * - A page fault counts as at least MAINTENANCE_FAULT_US. A cloud disk is fast until its limit is
- *   reached, and the flush must write most of these pages again.
+ * - A page fault counts as at least MAINTENANCE_FAULT_US. A cloud disk is fast only until it is
+ *   throttled, and the flush must write most of these pages again.
  *
- * Maintenance must also keep up with writes. While something remains due, the growth of the number
- * of records is a *debt*. Each MAINTENANCE_DEBT_RECORDS of it lengthens the steps by their normal
- * duration, and the first ends the pauses. So the debt stays bounded whenever consecutive steps of
- * LIMIT_MAINTENANCE_RECORDS can keep up.
+ * Maintenance must also keep up with writes. While work remains due, growth in the number of
+ * records accumulates as *debt*. Each MAINTENANCE_DEBT_RECORDS of debt lengthens the steps by their
+ * normal duration, and from that much debt on there are no pauses. So the debt stays bounded
+ * whenever consecutive steps of LIMIT_MAINTENANCE_RECORDS can keep up.
  *
- * The size is part of the command, so execution stays deterministic. The consensus thread. */
+ * The size is part of the command, so execution stays deterministic. For the consensus thread
+ * only. */
 #ifndef HOLDFAST_RAFT_MAINTENANCE_PACE_H
 #define HOLDFAST_RAFT_MAINTENANCE_PACE_H
 
@@ -23,17 +24,18 @@
 
 #define MAINTENANCE_STEP_MS       8u
 #define MAINTENANCE_FAULT_US      500u
-#define MAINTENANCE_WAIT_MS       100u /* The longest pause, and the longest commit that counts. */
+#define MAINTENANCE_WAIT_MS       100u /* Caps the pause, and the commit time used for sizing. */
 #define MAINTENANCE_MIN_RECORDS   8u   /* A step divides its budget among several queues. */
-#define MAINTENANCE_FIRST_RECORDS 32u  /* While the cost of the records is unknown. */
+#define MAINTENANCE_FIRST_RECORDS 32u  /* The step size while the cost per record is unknown. */
 #define MAINTENANCE_DEBT_RECORDS  20000u
 
 struct maintenance_pace {
-    uint32_t records; /* For the next step. */
-    uint64_t next_ms; /* The earliest time to propose it. */
+    uint32_t records; /* The record budget of the next step. */
+    uint64_t next_ms; /* The earliest time to propose the next step. */
     /* Private. */
-    uint64_t proposed_ms; /* Of the step under way; 0: there is none. */
-    uint64_t commit_ms; /* Rises slowly, so that a stall of the disk does not lengthen the steps. */
+    uint64_t proposed_ms; /* When the pending step was proposed; 0 if there is none. */
+    /* The commit latency. It rises slowly, so that a disk stall does not lengthen the steps. */
+    uint64_t commit_ms;
     bool is_behind;
     int64_t debt;
 };
@@ -42,7 +44,7 @@ void maintenance_pace_init(struct maintenance_pace *pace);
 
 void maintenance_pace_proposed(struct maintenance_pace *pace, uint64_t now_ms);
 
-/* An entry was executed. Followers call it too, so that a new leader continues at the same pace. */
+/* Call for each executed entry, on followers too, so that a new leader keeps the same pace. */
 void maintenance_pace_executed(struct maintenance_pace *pace,
                                const struct maintenance_report *report, uint64_t now_ms);
 

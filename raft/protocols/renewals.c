@@ -9,9 +9,9 @@
  * most LIMIT_NO_LEADER_WAIT_MS and LIMIT_OUTCOME_WAIT_MS. */
 #define MAX_UNTOLD_BYTES (1u << 20)
 #define ABANDONED_MS     30000U
-/* What was told so long ago, or twice as long, a new leader need not hear. */
+/* Sent renewals are kept at least this long, so that they can be resent to a new leader. */
 #define LATE_MS 5000u
-/* Of one renewal, and of those in one frame. */
+/* The size of one renewal, and the maximum size of the renewals in one frame. */
 #define EPOCH_BYTES sizeof(uint64_t)
 #define PIECE_BYTES (1u << 20)
 
@@ -20,7 +20,7 @@ static int compare_epochs(const void *a, const void *b)
     return memcmp(a, b, EPOCH_BYTES);
 }
 
-/* Keep one renewal of each lease. @epochs is not empty. */
+/* Sort @epochs and remove duplicates. @epochs must not be empty. */
 static void remove_repeats(struct buffer *epochs)
 {
     size_t kept = EPOCH_BYTES;
@@ -35,8 +35,8 @@ static void remove_repeats(struct buffer *epochs)
     epochs->size = kept;
 }
 
-/* Somebody else may have led already when they were sent, or the connection broke, and they are
- * answered for all that. */
+/* Queue the recent renewals again after a change of term or connection. They may have been lost,
+ * or sent to a deposed leader, yet their polls can still succeed. */
 static void tell_again(struct renewals *renewals, const struct renewals_view *view)
 {
     if (view->term != renewals->told_term || view->connection != renewals->told_connection) {
@@ -46,10 +46,10 @@ static void tell_again(struct renewals *renewals, const struct renewals_view *vi
             buffer_append_slice(&renewals->untold, buffer_slice(&renewals->told[i]));
             buffer_clear(&renewals->told[i]);
         }
-        /* They count as newly told, so none of them expires while connections keep breaking. */
+        /* Resent renewals count as new, so they would pile up while connections keep breaking. */
         if (renewals->untold.size > MAX_UNTOLD_BYTES) {
             remove_repeats(&renewals->untold);
-            renewals->marked_bytes = 0; /* They are no longer ordered by age. */
+            renewals->marked_bytes = 0; /* The renewals are no longer ordered by age. */
         }
     }
 }
@@ -87,7 +87,7 @@ static void drop_abandoned(struct renewals *renewals, uint64_t now_ms)
     }
 }
 
-/* False: there is no connection to the leader. */
+/* Returns false if there is no connection to the leader. */
 static bool send_renewals(struct renewals *renewals, const struct renewals_view *view,
                           struct slice epochs)
 {

@@ -68,7 +68,7 @@ void roster_hear(struct roster *roster, uint64_t id, const struct frame_status *
     peer->contact_ms = now_ms;
     peer->status = *status;
     if (status->feature_level < FEATURE_LEVEL_DUTIES) {
-        peer->duties = (struct member_duties){0}; /* It may have been downgraded. */
+        peer->duties = (struct member_duties){0}; /* The member may have been downgraded. */
     }
     clock_low_hear(&peer->clock, status->wall_ms, now_ms);
     if (status->needs_state) {
@@ -96,7 +96,7 @@ struct roster_peer *roster_find(struct roster *roster, uint64_t id)
     return NULL;
 }
 
-/* A place that was never used comes first: what is down may be a member still. */
+/* Prefer a slot that was never used, because a link that is down may still belong to a member. */
 struct roster_link *roster_link(struct roster *roster, uint64_t id)
 {
     struct roster_link *unused = NULL;
@@ -111,7 +111,7 @@ struct roster_link *roster_link(struct roster *roster, uint64_t id)
             unused = link;
         }
     }
-    CHECK(unused != NULL); /* There is one more than can be up. */
+    CHECK(unused != NULL); /* There is one more slot than there can be connections. */
     *unused = (struct roster_link){.id = id};
     return unused;
 }

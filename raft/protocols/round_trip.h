@@ -1,9 +1,9 @@
-/* The round-trip time to one member: the minimum of the last samples, which leaves out the time
- * that single probes spend in queues.
+/* Measures the round-trip time to one member. It is the minimum of the recent samples, which
+ * filters out the queueing delays of single probes.
  *
  * A probe is due every second. While samples are missing, or the latest is well above the minimum,
- * one is due every 100 ms, so that a longer route shows in about two seconds instead of ten.
- * Zero it before use. The consensus thread. */
+ * one is due every 100 ms, so that a longer route is noticed in about two seconds instead of ten.
+ * Zero-initialize the struct before use. For the consensus thread only. */
 #ifndef HOLDFAST_RAFT_ROUND_TRIP_H
 #define HOLDFAST_RAFT_ROUND_TRIP_H
 
@@ -13,35 +13,35 @@
 #define ROUND_TRIP_SAMPLES        10u
 #define ROUND_TRIP_PERIOD_MS      1000u
 #define ROUND_TRIP_FAST_PERIOD_MS 100u
-#define ROUND_TRIP_MAX_MS         10000u /* A later answer is ignored. */
+#define ROUND_TRIP_MAX_MS         10000u /* Replies that take longer are ignored. */
 #define ROUND_TRIP_NEAR_MS        5u     /* A member is far if its round trip is longer. */
 #define ROUND_TRIP_MAX_TIMEOUT_MS 2000u
 
 struct round_trip {
-    /* For reading. */
-    unsigned n_samples; /* 0: the time is unknown. */
+    /* Callers may read these fields. */
+    unsigned n_samples; /* 0 while the round-trip time is unknown. */
     unsigned ms;
     /* Private. */
-    uint16_t samples_ms[ROUND_TRIP_SAMPLES]; /* The latest first. */
+    uint16_t samples_ms[ROUND_TRIP_SAMPLES]; /* Newest first. */
     uint64_t probed_ms;
 };
 
 bool round_trip_is_due(const struct round_trip *round_trip, uint64_t now_ms);
 
-/* Returns the round number for a FRAME_READ_PROBE that is sent now. No read has that number, if
- * reads count up from the random @first_read_round. */
+/* Return the round number for a FRAME_READ_PROBE that is sent now. It cannot collide with the
+ * round numbers of reads, which count up from the random @first_read_round. */
 uint64_t round_trip_probe(struct round_trip *round_trip, uint64_t first_read_round,
                           uint64_t now_ms);
 
-/* The member has answered @round. Does nothing unless that was a probe of this process. */
+/* Record the member's reply to @round. Does nothing unless @round is a probe of this process. */
 void round_trip_answer(struct round_trip *round_trip, uint64_t first_read_round, uint64_t round,
                        uint64_t now_ms);
 
 /* The timeout for elections and reads: five round trips up to the maximum, but at least @min_ms. */
 unsigned round_trip_timeout_ms(unsigned round_trip_ms, unsigned min_ms);
 
-/* The pause between two batches of writes that take @round_trip_ms: an eighth of it, and at least
- * 3 ms. 0: the members are near, and batches are not pipelined. */
+/* Return the interval between pipelined batches of writes: an eighth of @round_trip_ms, but at
+ * least 3 ms. Returns 0 if the members are near, which disables pipelining. */
 unsigned round_trip_interval_ms(unsigned round_trip_ms);
 
 #endif

@@ -14,12 +14,12 @@ static void tell_others(struct state_check *check)
 
     comparison_tell(&check->comparison, &frame.marks);
     for (unsigned i = 0; frame.marks.n_marks > 0 && i < roster->n_peers; i++) {
-        /* If it is lost, the next one says it again. */
+        /* If the frame is lost, the next period sends another. */
         (void)check->options.send(check->options.data, roster->peers[i].id, &frame);
     }
 }
 
-/* Let the log say who differs, once, and who does not any more. */
+/* Log once when a member's state starts to differ, and once when it matches again. */
 static void note_differences(struct state_check *check)
 {
     struct roster *roster = check->options.roster;

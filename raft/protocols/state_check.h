@@ -1,8 +1,8 @@
-/* Checks this node's state against those of the other members: sends its hashes once a second, logs
- * who differs, and reports when this node is the one that is wrong. comparison.h decides which
- * indexes are compared and who is right.
+/* Compares this node's state with the other members'. It sends the state hashes once a second, logs
+ * members that differ, and reports if this node is in the minority. comparison.h decides which
+ * indexes are compared and which state is correct.
  *
- * The consensus thread. */
+ * For the consensus thread only. */
 #ifndef HOLDFAST_RAFT_STATE_CHECK_H
 #define HOLDFAST_RAFT_STATE_CHECK_H
 
@@ -10,10 +10,11 @@
 #include "raft/protocols/roster.h"
 
 struct state_check_options {
-    struct roster *roster; /* Borrowed. The check keeps state_differs of its peers. */
+    struct roster *roster; /* Borrowed. This module updates the peers' state_differs. */
     void *data;
     bool (*send)(void *data, uint64_t peer, const struct frame *frame); /* As in agreement.h. */
-    /* A majority of the voters has another state: this node must stop. May be called again. */
+    /* Called, possibly repeatedly, if a majority of voters has a different state. The node must
+     * stop. */
     void (*on_wrong)(void *data, const struct error *error);
 };
 
@@ -21,25 +22,25 @@ struct state_check {
     /* Private. */
     struct state_check_options options;
     struct comparison comparison;
-    uint64_t told_ms; /* When the others were last told. */
+    uint64_t told_ms; /* When the hashes were last sent. */
     bool is_split;    /* No majority of the voters has the same state. */
 };
 
 void state_check_init(struct state_check *check, const struct state_check_options *options);
 
-/* This node has executed @index, and its state has this hash and the cluster's time @time_ms. */
+/* Record the state's @hash and cluster time @time_ms after this node has executed @index. */
 void state_check_executed(struct state_check *check, uint64_t index, const uint64_t hash[2],
                           uint64_t time_ms);
 
-/* The member @peer has sent its hashes. */
+/* Compare the state hashes that the member @peer has sent. */
 void state_check_hear(struct state_check *check, uint64_t peer, const struct frame_marks *state);
 
-/* @peer has connected again, and may have another state now. */
+/* Discard the hashes of @peer after it has reconnected, because its state may have changed. */
 void state_check_forget(struct state_check *check, uint64_t peer);
 
 void state_check_tick(struct state_check *check, uint64_t now_ms);
 
-/* Fill in the warnings and the compared index. */
+/* Set the warnings and compared_index in @status. */
 void state_check_describe(const struct state_check *check, struct node_status *status);
 
 #endif

@@ -12,7 +12,8 @@ static uint64_t next_ms(const struct roster *roster)
     return ms > MIN_NEXT_MS ? ms : MIN_NEXT_MS;
 }
 
-/* How many voters come before this node? False: too few are there to elect anybody. */
+/* Set @place to the number of connected voters whose turn comes before this node's. Returns
+ * false if too few voters are connected to elect a leader. */
 static bool find_place_in_line(struct roster *roster, uint64_t leader_id, unsigned *place,
                                bool *is_needed)
 {
@@ -63,8 +64,9 @@ bool succession_begin(struct succession *succession, struct roster *roster,
 bool succession_tick(struct succession *succession, struct seam *seam, const struct seam_view *view,
                      uint64_t now_ms)
 {
-    /* The leader is unknown once a candidate has asked. If this node has refused, and its vote is
-     * needed, that candidate has lost. If it has voted, seam_stand() refuses. */
+    /* A vote request clears view->leader_id. If this node rejected the request and its vote is
+     * needed, that candidate has lost, so start now. If it granted the vote, seam_stand()
+     * refuses. */
     const bool is_due =
         now_ms >= succession->stand_ms || (view->leader_id == 0 && succession->is_needed);
     enum status status;

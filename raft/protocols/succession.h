@@ -1,40 +1,41 @@
-/* A leader whose process has ended is replaced at once, and not after an election timeout.
+/* Replaces a leader whose process has exited immediately, instead of after an election timeout.
  *
- * 1. The connection to it ends, and nobody listens at its address any more.
- * 2. The voter with the lowest id stands for election, without waiting as usual.
- * 3. If nobody leads after two round trips (at least 50 ms), the next id stands, and so on.
+ * 1. The connection to the leader closes, and its address refuses new connections.
+ * 2. The connected voter with the lowest id starts an election at once.
+ * 3. If there is no leader after two round trips (at least 50 ms), the next id starts one, and so
+ *    on.
  *
- * A voter that refuses a candidate with a shorter log keeps its turn, and takes it at once if that
- * candidate needed its vote. If nobody is elected, the usual timeouts decide.
+ * A voter that rejects a candidate with a shorter log keeps its turn, and takes it at once if that
+ * candidate needed its vote. If no leader is elected, the usual election timeouts apply.
  *
- * The leader may be alive after all. A voter that still hears from it after half a second gives up
+ * The leader may in fact be alive. A voter that still hears from it after half a second gives up
  * its turn. A voter whose turn comes earlier causes an unnecessary election.
  *
- * The consensus thread. */
+ * For the consensus thread only. */
 #ifndef HOLDFAST_RAFT_SUCCESSION_H
 #define HOLDFAST_RAFT_SUCCESSION_H
 
 #include "raft/protocols/roster.h"
 #include "raft/seam/seam.h"
 
-/* Zero it before use. */
+/* Zero-initialize before use. */
 struct succession {
     /* Private. */
-    uint64_t absent_leader; /* 0: nothing is to be done. */
-    uint64_t absent_ms;     /* When its address refused the connection. */
-    uint64_t stand_ms;      /* When this node stands for election, unless another one leads. */
+    uint64_t absent_leader; /* The leader that has exited; 0 if no succession is under way. */
+    uint64_t absent_ms;     /* When that leader's address refused the connection. */
+    uint64_t stand_ms;      /* When this node starts an election, unless a leader has emerged. */
     bool is_needed;         /* No candidate can win without this node's vote. */
-    uint64_t last_leader;   /* The last one that this node has known, ... */
-    uint64_t last_term;     /* ... and its term. */
+    uint64_t last_leader;   /* The last leader that this node has known. */
+    uint64_t last_term;     /* The term of @last_leader. */
 };
 
-/* The process of @peer has ended. True: it was the leader, and this node now waits for its turn,
- * which may be at once. */
+/* Report that the process of @peer has exited. Returns true if it was the leader and this node
+ * has scheduled its turn to start an election, which may be due immediately. */
 bool succession_begin(struct succession *succession, struct roster *roster,
                       const struct seam_view *view, uint64_t peer, uint64_t now_ms);
 
-/* Stand for election if it is this node's turn. True if it has, which outdates @view. Call this in
- * each turn of the loop. */
+/* Start an election if it is this node's turn. Returns true if it did, which makes @view stale.
+ * Call this in each loop iteration. */
 bool succession_tick(struct succession *succession, struct seam *seam, const struct seam_view *view,
                      uint64_t now_ms);
 

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-/* A large report needs several, because TCP starts slowly on a quiet connection. */
+/* A large report takes several round trips, because of TCP slow start on an idle connection. */
 #define ROUND_TRIPS 3u
 
 static struct member_survey *survey_of(struct link *link)
@@ -39,7 +39,7 @@ static struct survey_member *add_member(struct member_survey *survey, uint64_t i
     struct survey_member *member = &survey->members[survey->n_members++];
 
     *member = (struct survey_member){.id = id};
-    (void)snprintf(member->name, sizeof member->name, "%s", name); /* Names have this limit. */
+    (void)snprintf(member->name, sizeof member->name, "%s", name); /* Cannot be truncated. */
     return member;
 }
 
@@ -91,7 +91,7 @@ static void on_ask(const struct surveys *surveys, uint64_t peer, const struct fr
 
     surveys->options.report(surveys->options.data, &ask->question, &report);
     answer.survey.report = buffer_slice(&report);
-    /* If it is lost, the asker lists this node as missing. */
+    /* If the answer is lost, the requesting node lists this node as missing. */
     (void)surveys->options.send(surveys->options.data, peer, &answer);
     buffer_close(&report);
 }

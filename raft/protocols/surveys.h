@@ -1,9 +1,8 @@
-/* Collects a report from every member (struct member_survey), and answers the questions of the
- * others.
+/* Collects a report from every member (struct member_survey), and answers other members' surveys.
  *
- * It needs neither a leader nor a majority, and does not interpret reports. A survey ends when all
- * members that were asked have answered, or after LIMIT_SURVEY_WAIT_MS plus three round trips to
- * the farthest. The consensus thread. */
+ * A survey needs neither a leader nor a majority, and does not interpret reports. It ends when all
+ * queried members have answered, or after LIMIT_SURVEY_WAIT_MS plus three round trips to the
+ * farthest one. For the consensus thread only. */
 #ifndef HOLDFAST_RAFT_SURVEYS_H
 #define HOLDFAST_RAFT_SURVEYS_H
 
@@ -13,9 +12,9 @@
 struct surveys_options {
     uint64_t first_number; /* Random, so that answers to an earlier process are ignored. */
     void *data;
-    /* False: the frame was not sent, and no answer will come. */
+    /* Returns false if the frame was not sent, so that no answer is expected. */
     bool (*send)(void *data, uint64_t peer, const struct frame *frame);
-    /* Append this node's report; nothing if it has none. */
+    /* Append this node's report to @report, or nothing if it has none. */
     void (*report)(void *data, const struct survey_question *question, struct buffer *report);
     void (*answer)(void *data, struct node_request *request);
 };
@@ -24,20 +23,21 @@ struct surveys {
     /* Private. */
     struct surveys_options options;
     uint64_t next_number;
-    struct queue open; /* struct member_survey, by base.message.link; the oldest first. */
+    /* Pending struct member_survey, linked by base.message.link, oldest first. */
+    struct queue open;
 };
 
 void surveys_init(struct surveys *surveys, const struct surveys_options *options);
 
-/* Ask the members of @status. Takes @survey until it is answered, which may be during this call.
- * @name is this node's. */
+/* Send the survey to the members in @status. The module owns @survey until the answer callback,
+ * which may run during this call. @name is this node's name. */
 void surveys_add(struct surveys *surveys, struct member_survey *survey, const char *name,
                  const struct node_status *status, uint64_t now_ms);
 
-/* FRAME_SURVEY_ASK or FRAME_SURVEY_ANSWER came from @peer. */
+/* Handle a FRAME_SURVEY_ASK or FRAME_SURVEY_ANSWER from @peer. */
 void surveys_frame(struct surveys *surveys, uint64_t peer, const struct frame *frame);
 
-/* Answer those whose time is over; all with UINT64_MAX. */
+/* Complete the surveys that have timed out. Pass UINT64_MAX as @now_ms to complete all. */
 void surveys_expire(struct surveys *surveys, uint64_t now_ms);
 
 #endif

@@ -1,13 +1,13 @@
-/* A look, ten times a second:
+/* Ten times a second, the timekeeper runs a scan (a "look"):
  *
- * 1. When this node begins to lead, it reads all leases, and each gets its full time.
- * 2. It follows the change log for instances that came or went.
- * 3. Leases that were not renewed in time, and still exist, become a command for the consensus
- *    thread; or else schedules whose time has come.
- * 4. After an election, and after the time has fallen, it checks each schedule's plan.
+ * 1. If this node has just become the leader, it loads all leases, each with its full TTL.
+ * 2. It reads the change log to find new leases.
+ * 3. It prepares a command for the consensus thread that ends the expired leases that still exist,
+ *    or otherwise one that runs the due schedules.
+ * 4. After an election, or when time has gone backwards, it rechecks each schedule's next run time.
  *
- * What can go wrong: the state cannot be read, which is told, and tried again. The change log does
- * not reach back far enough: step 1 again. */
+ * If the state cannot be read, the error is logged and the next scan retries. If the change log
+ * does not reach back far enough, all leases are loaded again. */
 #include "raft/protocols/timekeeper.h"
 
 #include <pthread.h>
@@ -26,12 +26,12 @@
 #include "storage/tasks/look.h"
 
 #define LOOK_MS  100u
-#define LATE_MS  250u  /* Renewals may have waited as long as the thread did. */
-#define STALL_MS 1000u /* Polls may have failed, and come again later. */
-/* Leases that end together do so in steps, as writes wait for each of them. */
+#define LATE_MS  250u  /* A longer pause may have delayed renewals, so leases are extended. */
+#define STALL_MS 1000u /* A longer pause may have made polls fail, so all TTLs restart. */
+/* Leases that expire together are ended in batches, because writes wait while a batch executes. */
 #define STEP_LEASES 100u
 #define STEP_MS     10u
-#define AGAIN_MS    1000u /* After which a lease is told again that was told to have ended. */
+#define AGAIN_MS    1000u /* The delay before an expiry or schedule run is offered again. */
 
 struct timekeeper {
     struct store *store;
@@ -40,32 +40,33 @@ struct timekeeper {
     pthread_mutex_t mutex;
     pthread_cond_t wake;
     bool is_stopping;
-    uint64_t term; /* 0: this node does not lead. */
+    uint64_t term; /* The term in which this node leads, or 0. */
     struct lease_table table;
-    /* What is to be proposed: the end of leases, or a command; 0 and empty: nothing. */
+    /* Work for timekeeper_take(): expired leases in @ended, or an encoded command in @due. */
     uint32_t n_ended;
     uint64_t ended[LIMIT_ENDED_LEASES];
     uint64_t ended_term;
-    uint64_t stepped_ms; /* When some of them were taken last. */
+    uint64_t stepped_ms; /* When the last batch of expired leases was taken. */
     struct buffer due;
-    uint64_t time_ms;    /* By which schedules run, or 0, ... */
-    uint64_t time_at_ms; /* ... at this monotonic time. */
-    uint64_t heard_ms;   /* When the consensus thread asked last. */
+    uint64_t time_ms;    /* The time by which schedules run; 0 if unknown. */
+    uint64_t time_at_ms; /* The monotonic time at which @time_ms was sampled. */
+    uint64_t heard_ms;   /* When the consensus thread last called timekeeper_take(). */
     char missing_zone[MEMBER_TIME_ZONE_BYTES + 1];
 
-    /* Of who looks. */
+    /* Only the thread that runs timekeeper_look() uses these fields. */
     struct view view;
     uint64_t now_ms;
-    uint64_t looked_term;    /* Of this look. */
-    uint64_t known_term;     /* Of the one before. */
-    uint64_t known_revision; /* Up to which the change log was followed. */
+    uint64_t looked_term;    /* The term of the current scan. */
+    uint64_t known_term;     /* The term of the previous scan; 0 if that failed. */
+    uint64_t known_revision; /* The change log has been read up to this revision. */
     uint64_t looked_ms;
-    uint64_t forgiven_ms;  /* Up to which a pause was added to all leases. */
-    uint64_t run_revision; /* Of the state in which schedules were found to be due last. */
+    uint64_t forgiven_ms;  /* Leases have been extended for pauses up to this time. */
+    uint64_t run_revision; /* The state revision of the last command for schedules. */
     uint64_t run_ms;
-    uint64_t highest_ms; /* Of the schedules' time, since step 4 began last; 0: it is to begin. */
+    /* The highest schedule time since replanning began; 0 restarts replanning. */
+    uint64_t highest_ms;
     bool is_replanning;
-    struct buffer replanned; /* How far step 4 is. */
+    struct buffer replanned; /* The position that replanning has reached. */
 };
 
 static void lock(struct timekeeper *keeper)
@@ -78,7 +79,7 @@ static void unlock(struct timekeeper *keeper)
     CHECK(pthread_mutex_unlock(&keeper->mutex) == 0);
 }
 
-/* --- What is due --- */
+/* --- Commands for the consensus thread --- */
 
 static void offer(struct timekeeper *keeper, struct operation *operation)
 {
@@ -100,7 +101,7 @@ static bool has_offer(struct timekeeper *keeper)
     return has;
 }
 
-/* --- Following the state --- */
+/* --- Scanning the state --- */
 
 static void add(void *data, uint64_t epoch, uint64_t ttl_ms)
 {
@@ -124,10 +125,10 @@ static enum status follow_change(struct timekeeper *keeper, const struct change 
     if (status == STATUS_OK) {
         add(keeper, epoch, ttl_ms);
     }
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status; /* It has ended meanwhile. */
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status; /* The lease has ended since. */
 }
 
-/* STATUS_NOT_FOUND: the log begins later. */
+/* Returns STATUS_NOT_FOUND if the change log no longer reaches back to known_revision. */
 static enum status follow_changes(struct timekeeper *keeper)
 {
     uint64_t newest = keeper->view.state->revision;
@@ -160,7 +161,8 @@ static void drop_offers(struct timekeeper *keeper)
     buffer_clear(&keeper->due);
 }
 
-/* Of the leases from @n on, keep those that exist, and remove the others from the table. */
+/* Filter @epochs from index *@n on: keep the leases that exist in the state, advancing *@n, and
+ * remove the others from the table. */
 static enum status keep_existing(struct timekeeper *keeper, uint64_t *epochs, size_t n_epochs,
                                  uint32_t *n)
 {
@@ -180,7 +182,7 @@ static enum status keep_existing(struct timekeeper *keeper, uint64_t *epochs, si
     return status;
 }
 
-/* Have the leases end that were not renewed, but for those that do not exist any more. */
+/* Offer the expired leases to the consensus thread, except those that no longer exist. */
 static enum status find_ended(struct timekeeper *keeper)
 {
     uint64_t epochs[LIMIT_ENDED_LEASES];
@@ -201,7 +203,8 @@ static enum status find_ended(struct timekeeper *keeper)
     return status;
 }
 
-/* A page is left only when it needs nothing, because a command may be lost. */
+/* Advance to the next page only once this one needs no correction, because a command may be
+ * lost. */
 static enum status replan(struct timekeeper *keeper, uint64_t time_ms, struct runs_operation *runs)
 {
     struct buffer next = BUFFER_EMPTY;
@@ -228,7 +231,8 @@ static void watch_time(struct timekeeper *keeper, uint64_t time_ms)
     keeper->highest_ms = time_ms > keeper->highest_ms ? time_ms : keeper->highest_ms;
 }
 
-/* Those of the last command come again if nothing has changed for a while. */
+/* Offer a command for the due schedules. If the state has not changed since the last such
+ * command, wait AGAIN_MS before offering its runs again. */
 static enum status find_schedules(struct timekeeper *keeper, uint64_t time_ms)
 {
     struct schedule_run runs[LIMIT_SCHEDULE_RUNS];
@@ -257,7 +261,7 @@ static enum status find_schedules(struct timekeeper *keeper, uint64_t time_ms)
     return status;
 }
 
-/* One command at a time. */
+/* Find new work only if the previous offer has been taken. Expired leases come before schedules. */
 static enum status find_due(struct timekeeper *keeper)
 {
     enum status status = STATUS_OK;
@@ -294,8 +298,8 @@ static enum status look(struct timekeeper *keeper, bool is_new)
     return status;
 }
 
-/* The whole process may have stood still, or only the consensus thread, which brings the renewals:
- * time in which nobody was heard does not count. After a longer one, each has its full time. */
+/* The whole process may have stalled, or only the consensus thread, which delivers the renewals.
+ * Extend all leases by the length of the pause, or restart their TTLs if it exceeds STALL_MS. */
 static void forgive_pause(struct timekeeper *keeper)
 {
     uint64_t now_ms = keeper->now_ms;
@@ -314,7 +318,8 @@ static void forgive_pause(struct timekeeper *keeper)
     keeper->forgiven_ms = now_ms;
 }
 
-/* Notice a new leadership, or a pause. Gives the term; 0: not leading. */
+/* Handle a change of leadership, or a pause. Returns the term, or 0 if this node is not the
+ * leader. */
 static uint64_t begin_look(struct timekeeper *keeper)
 {
     uint64_t now_ms = keeper->now_ms;
@@ -348,14 +353,14 @@ void timekeeper_look(struct timekeeper *keeper, uint64_t now_ms)
     }
     if (status != STATUS_OK) {
         log_warn("tasks", "could not read leases and schedules: %s", status_text(status));
-        term = 0; /* All of them the next time. */
+        term = 0; /* Makes the next scan reload all leases. */
     }
     keeper->known_term = term;
 }
 
 /* --- The thread --- */
 
-/* False when it is to end. */
+/* Returns false if the thread must stop. */
 static bool wait_for_next_look(struct timekeeper *keeper)
 {
     uint64_t until_ns = clock_ns() + LOOK_MS * 1000000ull;
@@ -380,7 +385,7 @@ static void *run(void *data)
     return NULL;
 }
 
-/* --- Life --- */
+/* --- Lifecycle and public functions --- */
 
 struct timekeeper *timekeeper_open(struct store *store)
 {
@@ -448,7 +453,7 @@ bool timekeeper_renew(struct timekeeper *keeper, const uint64_t *epochs, size_t 
     return was_ending;
 }
 
-/* Some may have been renewed since they were found. */
+/* Encode a command for the next batch of expired leases, skipping any that were renewed since. */
 static void take_ended(struct timekeeper *keeper, struct buffer *command)
 {
     uint64_t epochs[STEP_LEASES];

@@ -1,11 +1,11 @@
-/* What the leader does when a time has come: it ends leases, and runs schedules (storage/tasks).
+/* The leader's timed work: expiring leases and running schedules (storage/tasks).
  *
- * Polls renew a lease without a log entry: each node tells the leader. A thread follows the state
- * for leases that begin or end, and finds those that were not renewed in time, and schedules that
- * are due; the consensus thread proposes what follows from that.
+ * Polls renew a lease without a log entry: each node forwards its renewals to the leader. The
+ * timekeeper thread tracks the leases in the state, and finds expired leases and due schedules. The
+ * consensus thread proposes the resulting commands.
  *
- * A lease never ends early. A new leader, and one that did not hear anybody for a while, gives each
- * its full time again. */
+ * A lease never expires early. A new leader, or one that could not receive renewals for a while,
+ * restarts the TTL of every lease. */
 #ifndef HOLDFAST_RAFT_TIMEKEEPER_H
 #define HOLDFAST_RAFT_TIMEKEEPER_H
 
@@ -20,27 +20,28 @@ struct store;
 struct timekeeper;
 
 struct timekeeper *timekeeper_open(struct store *store);
-/* Have a thread look. STATUS_IO. */
+/* Start the thread that periodically calls timekeeper_look(). STATUS_IO if that fails. */
 MUST_USE enum status timekeeper_start(struct timekeeper *keeper, struct error *error);
-/* Look once, where there is no thread. */
+/* Check leases and schedules once. Call this directly only if the thread was not started. */
 void timekeeper_look(struct timekeeper *keeper, uint64_t now_ms);
 void timekeeper_close(struct timekeeper *keeper); /* Accepts NULL. */
 
-/* The consensus thread: this node leads in @term; 0: it does not lead. */
+/* Consensus thread only. Set the term in which this node leads, or 0 if it is not the leader. */
 void timekeeper_lead(struct timekeeper *keeper, uint64_t term);
-/* The same thread: the time by which schedules run, as of @now_ms. With 0, none runs. */
+/* Consensus thread only. Set the time by which schedules run to @time_ms, sampled at the
+ * monotonic time @now_ms. If @time_ms is 0, no schedule runs. */
 void timekeeper_set_time(struct timekeeper *keeper, uint64_t time_ms, uint64_t now_ms);
 
-/* Any thread, while this node leads: these leases were renewed now. True: the end of one of them
- * may have been taken already. */
+/* Renew these leases; callable from any thread while this node leads. Returns true if
+ * timekeeper_take() may already have returned a command that ends one of them. */
 bool timekeeper_renew(struct timekeeper *keeper, const uint64_t *epochs, size_t n, uint64_t now_ms);
 
-/* The consensus thread, at least ten times a second: append the command that is to be proposed;
- * false: there is none. It ends no lease that was renewed before this call. What is in it comes
- * again after a while if nothing becomes of it. */
+/* Append the next command to propose to @command, or return false if there is none. The command
+ * ends no lease that was renewed before this call. If it has no effect, its work is offered again
+ * later. The consensus thread must call this at least ten times a second. */
 bool timekeeper_take(struct timekeeper *keeper, uint64_t now_ms, struct buffer *command);
 
-/* Any thread: the time zone of a schedule that is due and that this leader cannot run; else "". */
+/* Get the time zone that this leader lacks for a due schedule, or "". Callable from any thread. */
 void timekeeper_missing_zone(struct timekeeper *keeper, char zone[MEMBER_TIME_ZONE_BYTES + 1]);
 
 #endif
