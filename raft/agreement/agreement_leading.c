@@ -1,4 +1,4 @@
-/* The leader's part: bundles of all nodes become entries, one after the other. */
+/* On the leader: accepts bundles of commands from all nodes, and proposes them as log entries. */
 #include "base/core/mutation.h"
 #include "raft/agreement/agreement_private.h"
 #include "raft/model/member_name.h"
@@ -46,10 +46,12 @@ void agreement_on_forward(struct agreement *agreement, uint64_t peer,
     }
     refused->boot = bundle.boot;
     refused->sequence = bundle.sequence;
-    (void)agreement->options.send(agreement->options.data, peer, &frame); /* Or it is repeated. */
+    /* If a REFUSAL_BUSY is lost, agreement_repeat_refusals() resends it. */
+    (void)agreement->options.send(agreement->options.data, peer, &frame);
 }
 
-/* The member sends a bundle again only if its own connection broke, and each direction has one. */
+/* Resend recent refusals, which the old connection may have lost. Each direction has its own
+ * connection, and the member resends a bundle only if its outgoing connection broke. */
 void agreement_repeat_refusals(struct agreement *agreement, uint64_t peer)
 {
     const struct proposer_origin *origin = proposer_last_origin(&agreement->proposer, peer);
@@ -60,7 +62,8 @@ void agreement_repeat_refusals(struct agreement *agreement, uint64_t peer)
                                                                .boot = origin->boot,
                                                                .sequence = origin->refused[i],
                                                                .refusal = REFUSAL_BUSY};
-        (void)agreement->options.send(agreement->options.data, peer, &frame); /* Or again. */
+        /* If this fails, it is repeated on the next connection. */
+        (void)agreement->options.send(agreement->options.data, peer, &frame);
     }
 }
 
@@ -69,7 +72,7 @@ uint64_t agreement_propose_encoded(struct agreement *agreement, struct slice com
     struct pending_bundle *bundle = batch_own(&agreement->batch, command);
     uint64_t sequence = bundle->sequence;
 
-    (void)agreement_send_bundle(agreement, bundle); /* If it is refused, it is made anew later. */
+    (void)agreement_send_bundle(agreement, bundle); /* If refused, the caller proposes it again. */
     return sequence;
 }
 
@@ -84,7 +87,7 @@ uint64_t agreement_propose_own(struct agreement *agreement, const struct command
     return sequence;
 }
 
-/* Things are due: have them expired or purged, one bounded step at a time. */
+/* If records are due to expire or be purged, propose one bounded maintenance step. */
 void agreement_maintain(struct agreement *agreement)
 {
     struct operation operation = {.kind = OPERATION_MAINTAIN};
@@ -99,7 +102,7 @@ void agreement_maintain(struct agreement *agreement)
         return;
     }
     if (batch_has(&agreement->batch, agreement->maintain_sequence)) {
-        return; /* Under way. */
+        return; /* The previous step is still pending. */
     }
     operation.maintain.max_records = agreement->maintenance.records;
     maintenance_pace_proposed(&agreement->maintenance, agreement->now_ms);
@@ -124,8 +127,8 @@ static bool propose_one(struct agreement *agreement)
     }
     level = agreement_feature_level(agreement);
     if (agreement->changes.raised_level > level) {
-        level =
-            agreement->changes.raised_level; /* With the command that raises it, at the latest. */
+        /* The entry with the command that raises the level must already carry the new level. */
+        level = agreement->changes.raised_level;
     }
     if (agreement->options.begins_closed && !agreement->has_genesis) {
         flags |= ENTRY_FLAG_CLOSED;
@@ -137,15 +140,15 @@ static bool propose_one(struct agreement *agreement)
     status = seam_propose(agreement->seam, buffer_slice(&entry), &index);
     buffer_close(&entry);
     if (status != STATUS_OK) {
-        return false; /* It stays, for the next turn or, with another leader, for nothing. */
+        return false; /* The bundles stay queued for a retry, or until leadership is lost. */
     }
     proposer_proposed(proposer, index, agreement->now_ms);
     agreement_time_proposed(agreement, index);
     return true;
 }
 
-/* An entry is no longer in flight when it is committed, so that the leader's own flushes do not
- * hold up the clients of other nodes. What is committed and not executed yet is limited here. */
+/* Limits the committed entries that await execution. An entry stops counting as in flight once
+ * it is committed, so that the leader's own flushes do not delay other nodes' clients. */
 static bool is_executor_full(const struct agreement *agreement)
 {
     if (MUTATION(leader_never_waits)) {
@@ -155,18 +158,18 @@ static bool is_executor_full(const struct agreement *agreement)
            agreement->options.unexecuted_bytes;
 }
 
-/* The first entry of a cluster says whether it is closed, so its leader has to know which one is
- * the first. */
+/* The first entry of a cluster records whether requests need a token (begins_closed). So the
+ * leader must wait until it knows whether that entry exists already. */
 static bool knows_genesis(const struct agreement *agreement)
 {
     return !agreement->options.begins_closed || agreement->has_genesis ||
            agreement->executed_index >= agreement->view.barrier_index;
 }
 
-/* A new leader proposes something at once, be it nothing: libraft commits a barrier only if there
- * is something to commit, but the fate of what earlier leaders got is open until an entry of this
- * term is committed. It first waits until its log from earlier terms is committed: that log may
- * hold later times than the leader knows, and time must not go back. */
+/* A new leader proposes an entry at once, even an empty one. The outcome of bundles sent to
+ * earlier leaders is unknown until an entry of this term commits, and libraft adds a barrier only
+ * if it has uncommitted entries. The leader first waits until its entries from earlier terms are
+ * committed: they may have later timestamps than it knows, and cluster time must not go back. */
 void agreement_propose(struct agreement *agreement)
 {
     struct proposer *proposer = &agreement->proposer;
@@ -184,7 +187,8 @@ void agreement_propose(struct agreement *agreement)
         if (proposer_gathers(proposer, agreement->now_ms) ||
             proposer_delays(proposer, backlog_delay_ms(&agreement->backlog, agreement->now_ms),
                             agreement->now_ms)) {
-            /* From a near majority, a commit soon causes the next turn. */
+            /* No timer is needed if an entry is in flight to a near majority: its commit wakes
+             * the loop. */
             agreement->is_gathering = proposer->n_in_flight == 0 || proposer->interval_ms != 0;
             return;
         }

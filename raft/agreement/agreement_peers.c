@@ -1,4 +1,4 @@
-/* Observing the cluster: who leads, the statuses of members, and their distance. */
+/* Tracks leader changes, exchanges status reports with the members, and measures round trips. */
 #include <inttypes.h>
 
 #include "base/core/mutation.h"
@@ -7,11 +7,11 @@
 #include "storage/schema/feature.h"
 
 #define STATUS_PERIOD_MS 100u
-#define LEVEL_WAIT_MS    5000u  /* So long a node that starts waits for the feature level. */
-#define READY_LAG_MS     500u   /* A node that starts waits until it is no further behind, ... */
-#define READY_WAIT_MS    60000u /* ... but only so long: an overload must not keep it unready. */
+#define LEVEL_WAIT_MS    5000u  /* How long startup waits for the feature level to rise. */
+#define READY_LAG_MS     500u   /* A starting node becomes ready once it lags by at most this. */
+#define READY_WAIT_MS    60000u /* Limits that wait, so that overload cannot keep a node unready. */
 
-/* --- Who is there, and who leads --- */
+/* --- Leader changes, and catching up after startup --- */
 
 static void on_new_leader(struct agreement *agreement)
 {
@@ -22,7 +22,7 @@ static void on_new_leader(struct agreement *agreement)
     handover_new_leader(&agreement->handover);
     agreement_time_new_leader(agreement);
     if (!agreement->has_caught_up) {
-        agreement->caught_up_index = 0; /* This leader's log may end before it. */
+        agreement->caught_up_index = 0; /* The new leader's log may end before the old target. */
     }
     if (view->state == SEAM_LEADER) {
         agreement->elected_ms = agreement->now_ms;
@@ -35,8 +35,8 @@ static void on_new_leader(struct agreement *agreement)
     }
 }
 
-/* A new cluster starts at the first feature level, and a restored one at that of its backup. The
- * leader raises it as soon as it has heard all members. */
+/* A new cluster starts at the lowest feature level, and a restored one at its backup's level.
+ * The leader raises the level as soon as it has heard from all members. */
 static bool is_level_about_to_rise(const struct agreement *agreement)
 {
     const struct agreement_options *options = &agreement->options;
@@ -58,9 +58,9 @@ static bool is_level_about_to_rise(const struct agreement *agreement)
     return true;
 }
 
-/* An index that covers the writes acknowledged before this node started; 0: not known yet. A
- * leader's commit index does so only once it has reached the leader's own term. Otherwise the
- * end of its log is used, because an idle leader may never write an entry. */
+/* Return an index that covers all writes acknowledged before this node started, or 0 if none is
+ * known yet. The leader's commit index qualifies only once an entry of its own term is committed.
+ * Until then, use the end of its log, because an idle leader may never write an entry. */
 static uint64_t index_to_catch_up(struct agreement *agreement)
 {
     const struct seam_view *view = &agreement->view;
@@ -82,7 +82,7 @@ static uint64_t index_to_catch_up(struct agreement *agreement)
     return leader->status.last_index;
 }
 
-/* More was committed while this node was catching up, and its requests would wait for that too. */
+/* True if so much was committed while this node caught up that its requests would still be slow. */
 static bool is_still_behind(const struct agreement *agreement)
 {
     return lag_after_ms(&agreement->committed, agreement->executed_index, agreement->now_ms) >
@@ -90,8 +90,9 @@ static bool is_still_behind(const struct agreement *agreement)
            agreement->now_ms - agreement->caught_up_ms < READY_WAIT_MS;
 }
 
-/* A node that says it is ready must accept all requests. But a member that fails at this moment
- * keeps the level from rising, and must not keep the others from serving. */
+/* A ready node must accept all requests, so wait for an imminent rise of the feature level. The
+ * wait is limited, because a member that fails now blocks the rise, and must not keep others
+ * unready. */
 static void watch_catching_up(struct agreement *agreement)
 {
     if (agreement->caught_up_index == 0) {
@@ -130,7 +131,7 @@ void agreement_observe(struct agreement *agreement)
     watch_catching_up(agreement);
 }
 
-/* --- Statuses --- */
+/* --- Status reports --- */
 
 void agreement_on_status(struct agreement *agreement, uint64_t peer,
                          const struct frame_status *status)
@@ -148,7 +149,7 @@ void agreement_on_status(struct agreement *agreement, uint64_t peer,
 static void send_status(struct agreement *agreement)
 {
     const struct seam_view *view = &agreement->view;
-    /* A node executes steps only at a feature level at which all members know that frame. */
+    /* Replaying a journal needs a feature level at which all members know FRAME_STATUS_STEPS. */
     struct frame frame = {.type = agreement->receiving.missing_steps > 0 ? FRAME_STATUS_STEPS
                                                                          : FRAME_STATUS};
 
@@ -166,18 +167,18 @@ static void send_status(struct agreement *agreement)
     if (cluster_time_is_running(&agreement->time)) {
         frame.status.time_ms = cluster_time_now(&agreement->time, agreement->now_ms);
     }
-    /* Also to those that this node does not know as members yet: it may be the new one. */
+    /* Send to all connected nodes, because a new member may not know the configuration yet. */
     for (unsigned i = 0; i < ROSTER_LINKS; i++) {
         if (agreement->roster.links[i].is_up) {
-            /* A lost status is followed by another. */
+            /* If this status is lost, the next period sends another. */
             (void)agreement->options.send(agreement->options.data, agreement->roster.links[i].id,
                                           &frame);
         }
     }
 }
 
-/* The member may have been downgraded, so its level must have been heard since the last connection
- * to it ended. */
+/* Trust only a feature level that was reported after the last disconnect, because the member may
+ * have been downgraded since. */
 bool agreement_peer_knows(struct agreement *agreement, uint64_t id, unsigned feature_level)
 {
     const struct roster_peer *peer = roster_find(&agreement->roster, id);
@@ -187,7 +188,8 @@ bool agreement_peer_knows(struct agreement *agreement, uint64_t id, unsigned fea
            peer->status.feature_level >= feature_level;
 }
 
-/* An earlier program closes the connection on this frame. */
+/* Send only to members that support the frame, because older versions would close the
+ * connection. */
 static void send_duties(struct agreement *agreement)
 {
     struct frame frame = {.duties = agreement->duties};
@@ -199,7 +201,7 @@ static void send_duties(struct agreement *agreement)
             frame.type = agreement_peer_knows(agreement, id, FEATURE_LEVEL_RETENTION)
                              ? FRAME_DUTIES_RETENTION
                              : FRAME_DUTIES;
-            /* A lost one is followed by another. */
+            /* If this frame is lost, the next period sends another. */
             (void)agreement->options.send(agreement->options.data, id, &frame);
         }
     }
@@ -217,7 +219,7 @@ void agreement_tell_status(struct agreement *agreement)
     }
 }
 
-/* --- Distance --- */
+/* --- Round trips and timeouts --- */
 
 void agreement_peer_sending(struct agreement *agreement, uint64_t peer,
                             enum agreement_connection connection, uint64_t now_ms)
@@ -247,7 +249,7 @@ void agreement_probe(struct agreement *agreement, uint64_t id)
     }
 }
 
-/* Round trips decide, and not the time of a commit: a slow disk needs fewer entries, not more. */
+/* Base pipelining on round trips, not commit latency: a slow disk needs fewer entries, not more. */
 static void set_intervals(struct agreement *agreement)
 {
     const struct roster_peer *leader = roster_find(&agreement->roster, agreement->view.leader_id);

@@ -1,5 +1,5 @@
-/* Gives the protocols for leases (renewals.h) and drafts (drafts.h) their view of the cluster, and
- * proposes what is due. */
+/* Connects the protocols for leases (renewals.h) and drafts (drafts.h) to the cluster's state,
+ * and proposes the timekeeper's commands. */
 #include "raft/agreement/agreement_private.h"
 
 void agreement_open_leases(struct agreement *agreement)
@@ -24,7 +24,7 @@ static void propose_due(struct agreement *agreement)
     if (agreement->options.take_due(agreement->options.data, &command)) {
         uint64_t sequence = agreement_propose_encoded(agreement, buffer_slice(&command));
 
-        /* If a full queue has refused this bundle, reads must still wait for the previous one. */
+        /* If this bundle was refused (queue full), reads must still wait for the previous one. */
         if (batch_has(&agreement->batch, sequence)) {
             renewals_proposed_due(&agreement->renewals, sequence);
         }
@@ -55,7 +55,7 @@ bool agreement_send_renewals(struct agreement *agreement)
 
 void agreement_flush_leases(struct agreement *agreement)
 {
-    (void)agreement_send_renewals(agreement); /* The next turn tries again. */
+    (void)agreement_send_renewals(agreement); /* The next loop iteration retries. */
     if (agreement->options.take_due != NULL && agreement->view.state == SEAM_LEADER) {
         propose_due(agreement);
     }

@@ -1,14 +1,15 @@
-/* Between ReadIndex (read_index.h) and the rest: who votes, what is committed, and the time. */
+/* Supplies ReadIndex (read_index.h) with the voters, the commit index and the cluster time. */
 #include "base/core/mutation.h"
 #include "raft/agreement/agreement_private.h"
 
-#define READ_TIME_LEVEL 2 /* The feature level from which on members tell each other the time. */
+#define READ_TIME_LEVEL 2 /* From this feature level on, read index replies carry the time. */
 
 bool agreement_send_read(void *data, uint64_t peer, const struct frame *frame)
 {
     struct agreement *agreement = data;
 
-    /* The read may confirm a poll, so it must not overtake that poll's renewal. */
+    /* Send lease renewals first: this read may confirm a poll, and must not overtake its
+     * renewal. */
     if (frame->type == FRAME_READ_ASK && !agreement_send_renewals(agreement)) {
         return false;
     }
@@ -23,7 +24,7 @@ void agreement_flush_reads(struct agreement *agreement)
     const struct seam_view *seam = &agreement->view;
     struct read_index_view view = {
         .is_leader = seam->state == SEAM_LEADER,
-        /* The leader executed the first entry: so the index that it names is behind that. */
+        /* Wait until the cluster's first entry is executed, so that the read index covers it. */
         .is_ready = seam->state == SEAM_LEADER && seam->commit_index >= seam->barrier_index &&
                     agreement->has_genesis && !agreement_awaits_leases(agreement),
         .term = seam->term,
@@ -33,7 +34,7 @@ void agreement_flush_reads(struct agreement *agreement)
     };
 
     if (view.is_ready) {
-        /* After a full stop: without the time nobody knows what has expired meanwhile. */
+        /* After a full cluster stop, expiry cannot be judged until cluster time runs again. */
         view.is_ready = cluster_time_is_running(&agreement->time);
         view.time_ms = cluster_time_now(&agreement->time, agreement->now_ms);
     }
@@ -49,10 +50,10 @@ void agreement_on_probe(struct agreement *agreement, uint64_t peer, const struct
     struct frame frame = {.type = FRAME_READ_TERM};
 
     if (agreement->view.needs_state) {
-        return; /* It counts for nothing. */
+        return; /* A node awaiting state transfer must not count toward the majority. */
     }
     frame.read.round = read->round;
     frame.read.term = seam_term(agreement->seam);
-    /* If it is lost, the leader gives the round up. */
+    /* If the reply is lost, the leader's read round times out. */
     (void)agreement->options.send(agreement->options.data, peer, &frame);
 }

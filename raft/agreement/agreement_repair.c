@@ -1,11 +1,12 @@
-/* Connects doubt, forks and postponed damage (raft/repair) with the rest of agreement. */
+/* Connects raft/repair to the agreement state machine: doubt about lost log entries, forked
+ * histories, and postponed repairs. */
 #include <stdio.h>
 
 #include "raft/agreement/agreement_private.h"
 #include "raft/repair/postponed.h"
 #include "storage/schema/feature.h"
 
-#define TURN_PERIOD_MS 500U /* Between two requests for a turn. */
+#define TURN_PERIOD_MS 500U /* The interval between requests for a turn to restart. */
 
 /* --- Doubt and forks --- */
 
@@ -29,7 +30,7 @@ void agreement_open_condition(struct agreement *agreement)
     };
 
     condition_init(&agreement->condition, &options, agreement->options.condition);
-    agreement->options.condition = NULL; /* It was borrowed. */
+    agreement->options.condition = NULL; /* The pointer is valid only during agreement_open(). */
 }
 
 struct condition_exchange *agreement_condition(struct agreement *agreement)
@@ -99,7 +100,7 @@ static void ask_for_turn(struct agreement *agreement)
         .base = {.kind = NODE_REQUEST_CHANGE, .submitted_ms = agreement->now_ms},
         .kind = MEMBER_CHANGE_RESTART,
     };
-    (void)snprintf(turn->name, sizeof turn->name, "%s", row->name); /* Fits. */
+    (void)snprintf(turn->name, sizeof turn->name, "%s", row->name); /* Cannot be truncated. */
     agreement->is_asking_for_turn = true;
     change_requests_add(&agreement->change_requests, turn);
 }

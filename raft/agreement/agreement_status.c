@@ -1,5 +1,5 @@
-/* What agreement reports: the status of this node and its members, and what state transfer needs.
- */
+/* Reports the status of this node and the members, and the information that state transfer
+ * needs. */
 #include <string.h>
 
 #include "raft/agreement/agreement_private.h"
@@ -12,7 +12,8 @@ static uint64_t larger(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-/* UINT64_MAX: this node has neither led nor heard a leader. */
+/* Return the time since this node last led or heard from a leader, or UINT64_MAX if it never
+ * has. */
 static uint64_t leader_contact_ms(const struct agreement *agreement)
 {
     uint64_t at_ms = larger(agreement->view.heard_ms, agreement->led_ms);
@@ -26,8 +27,9 @@ static uint64_t match_index_of(const struct agreement *agreement, const struct r
                                                 : peer->status.last_index;
 }
 
-/* A new leader's match indexes start at 0. What a member has executed is only a substitute: with a
- * slow disk, it executes entries before it has stored them. */
+/* Return the last index that @peer is known to have. A new leader's match indexes start at 0, so
+ * fall back to the applied index, although a member with a slow disk applies entries before storing
+ * them. */
 static uint64_t held_by(const struct agreement *agreement, const struct roster_peer *peer)
 {
     uint64_t index = match_index_of(agreement, peer);
@@ -35,8 +37,8 @@ static uint64_t held_by(const struct agreement *agreement, const struct roster_p
     return index != 0 ? index : peer->status.applied_index;
 }
 
-/* A follower's own commit index never exceeds its log. Every member's report counts, because the
- * leader's may be queued behind the missing entries. */
+/* Estimate the cluster's commit index from all members' reports. A follower's own commit index
+ * never exceeds its log, and the leader's report may be queued behind the missing entries. */
 static void record_committed(struct agreement *agreement)
 {
     uint64_t index = agreement->view.commit_index;
@@ -60,7 +62,7 @@ void agreement_watch_lag(struct agreement *agreement)
 
         peer->lag_ms = lag_after_ms(&agreement->committed, held_by(agreement, peer), now_ms);
     }
-    /* If voters became unready too, an overload would leave a load balancer without nodes. */
+    /* Only standbys become unready by lagging. Otherwise overload could make all nodes unready. */
     if (agreement->roster.own_role != NODE_ROLE_STANDBY) {
         agreement->readiness = (struct lag_readiness){0};
     } else if (leader_contact_ms(agreement) != UINT64_MAX) {
@@ -79,7 +81,8 @@ static void describe_lag(const struct agreement *agreement, uint64_t held_index,
 
 /* --- The status --- */
 
-/* Who stops one node after the other would stop the next voter too early. */
+/* True if this node replaces a lost member and still awaits its vote. It must not report ready
+ * yet, or a rolling restart would stop the next voter too early. */
 static bool lacks_vote(const struct agreement *agreement)
 {
     const struct membership_row *row = membership_find(&agreement->table, agreement->options.self);
@@ -88,7 +91,7 @@ static bool lacks_vote(const struct agreement *agreement)
            (row == NULL || row->wanted == MEMBER_VOTER);
 }
 
-/* libraft lets a node without a vote keep its leader, however long that is silent. */
+/* libraft never times out a non-voter's leader, so detect a silent leader here. */
 static bool has_lost_leader(const struct agreement *agreement)
 {
     uint64_t limit_ms = ROSTER_FRESH_MS + 2 * (uint64_t)agreement->view.election_timeout_ms;
@@ -96,7 +99,8 @@ static bool has_lost_leader(const struct agreement *agreement)
     return agreement->roster.own_role != NODE_ROLE_VOTER && leader_contact_ms(agreement) > limit_ms;
 }
 
-/* A node that receives no entries, such as a spare, can still name a leader that it hears from. */
+/* A node that receives no entries, such as a spare, still reports a leader whose status is
+ * fresh. */
 static uint64_t known_leader(struct agreement *agreement)
 {
     const struct roster_peer *leader = roster_find(&agreement->roster, agreement->view.leader_id);

@@ -1,5 +1,5 @@
-/* Between cluster time (cluster_time.h) and the rest: the voters' clocks, and the leader's steps.
- */
+/* Feeds the voters' clocks to cluster time (cluster_time.h), and performs the leader's time
+ * steps. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,10 +8,13 @@
 #include "base/text/timestamp.h"
 #include "raft/agreement/agreement_private.h"
 
-#define SILENT_WAIT_MS 5000U /* So long a leader awaits the clocks without a warning. */
-/* A step comes 1 to 2 s after the clocks jump, and would expire what was stamped meanwhile. */
-#define JUMP_WAIT_MS  3000U
-#define JUMP_PAUSE_MS 60000U /* A clock that keeps jumping alone must not keep delaying writes. */
+#define SILENT_WAIT_MS 5000U /* A new leader warns after this long without usable clocks. */
+/* Hold back entries for up to this long after the wall clock jumps forward. Cluster time steps 1
+ * to 2 s after the clocks jump, which would expire records that were timestamped in between. */
+#define JUMP_WAIT_MS 3000U
+/* If the wait times out, ignore jumps for this long, so that one erratic clock cannot keep
+ * delaying writes. */
+#define JUMP_PAUSE_MS 60000U
 #define NOT_PROPOSED  UINT64_MAX
 
 void agreement_open_time(struct agreement *agreement)
@@ -22,7 +25,7 @@ void agreement_open_time(struct agreement *agreement)
     agreement->steps.consent_ms = restored_ms == 0 ? 0 : restored_ms + CLUSTER_TIME_MOST_STEP_MS;
 }
 
-/* --- The clocks --- */
+/* --- Reading the clocks --- */
 
 static void read_own_clock(struct agreement *agreement)
 {
@@ -38,7 +41,7 @@ static void read_own_clock(struct agreement *agreement)
     agreement->wall_ms = wall_ms;
 }
 
-/* The clocks of the voters that were heard of late; gives their number. */
+/* Fill @clocks with the clocks of recently heard voters, and return their number. */
 static size_t collect_clocks(const struct agreement *agreement,
                              const struct clock_low *clocks[LIMIT_MEMBERS])
 {
@@ -58,7 +61,7 @@ static size_t collect_clocks(const struct agreement *agreement,
     return n;
 }
 
-/* False: too few were heard, and the majority clock runs on as before. */
+/* Update the majority clock. Returns false, leaving it as it was, if too few voters were heard. */
 static bool hear_clocks(struct agreement *agreement)
 {
     const struct clock_low *clocks[LIMIT_MEMBERS];
@@ -78,9 +81,9 @@ static bool hear_clocks(struct agreement *agreement)
     return true;
 }
 
-/* --- Steps --- */
+/* --- Stepping cluster time --- */
 
-/* Earlier entries may have later times than this node knows, so they come first. */
+/* Entries of earlier terms must be committed first, as they may have later timestamps. */
 static bool may_step(const struct agreement *agreement)
 {
     return agreement->view.state == SEAM_LEADER &&
@@ -111,7 +114,8 @@ void agreement_time_new_leader(struct agreement *agreement)
 
 void agreement_flush_time(struct agreement *agreement)
 {
-    /* A start waits for no tick, and a new leader steps before its first entry. */
+    /* Step here as well as at ticks, so that a new leader does so at once, before its first
+     * entry. */
     if (may_step(agreement) && !agreement->proposer.has_begun && hear_clocks(agreement)) {
         step(agreement, agreement->steps.consent_ms);
     }
@@ -213,7 +217,7 @@ void agreement_time_executed(struct agreement *agreement, const struct applied *
     steps->from_ms = 0;
 }
 
-/* --- Consent --- */
+/* --- Operator approval of large steps --- */
 
 static void refuse_date(int64_t days, struct membership_judgement *judgement)
 {
@@ -222,7 +226,7 @@ static void refuse_date(int64_t days, struct membership_judgement *judgement)
     (void)snprintf(judgement->text, sizeof judgement->text,
                    "the voters' clocks are %lld days %s this date: if the date is right, correct "
                    "the clocks",
-                   llabs(days), days > 0 ? "ahead of" : "behind"); /* Fits. */
+                   llabs(days), days > 0 ? "ahead of" : "behind"); /* Cannot be truncated. */
 }
 
 bool agreement_accept_time(void *data, uint64_t date_ms, struct membership_judgement *judgement)

@@ -7,13 +7,13 @@
 #include "storage/schema/feature.h"
 
 #define ASK_PERIOD_MS  100u
-#define CHANGE_WAIT_MS 5000u /* Then the asker is told how far it came. */
-/* Of MEMBER_CHANGE_UPDATE. */
+#define CHANGE_WAIT_MS 5000u /* After this long, a request completes with its current progress. */
+/* The cluster feature level that MEMBER_CHANGE_UPDATE needs. */
 #define UPDATE_FEATURE_LEVEL 2u
-/* Of the leader that is asked for MEMBER_CHANGE_RESTART and later kinds; what it proposes then, all
- * know. */
+/* The level that the leader must support for MEMBER_CHANGE_RESTART and later kinds. Other
+ * members need not: RESTART and REPLACE result in commands that all versions understand. */
 #define REQUEST_FEATURE_LEVEL 2u
-/* Of nodes that join by an invitation. */
+/* The cluster feature level that joining by invitation needs. */
 #define INVITED_FEATURE_LEVEL 2u
 
 void change_requests_init(struct change_requests *requests,
@@ -28,7 +28,7 @@ static void finish(struct change_requests *requests, struct member_change *chang
 {
     queue_remove(&change->base.message.link);
     change->base.status = status;
-    requests->options.answer(requests->options.data, &change->base); /* It is gone. */
+    requests->options.answer(requests->options.data, &change->base); /* This may free @change. */
 }
 
 static void note(struct change_requests *requests, struct member_change *change,
@@ -49,7 +49,9 @@ static void note(struct change_requests *requests, struct member_change *change,
         return;
     case MEMBERSHIP_UNDER_WAY:
         change->was_agreed = true;
-        if (change->kind == MEMBER_CHANGE_RESTART) { /* No turn comes when nobody waits for it. */
+        /* Do not retry: a turn to restart must not be granted after the requester has stopped
+         * waiting. */
+        if (change->kind == MEMBER_CHANGE_RESTART) {
             finish(requests, change, STATUS_TIMEOUT);
         }
         return;
@@ -72,8 +74,8 @@ void change_requests_hear(struct change_requests *requests, uint64_t number,
     }
 }
 
-/* Another leader's program would end the connection if it did not know what it is asked for. False:
- * @change has to wait, or was refused. */
+/* True if the remote leader supports the request; an older version would close the connection.
+ * On false, @change was refused, or stays queued until the leader's level is known. */
 static bool knows_request(struct change_requests *requests, struct member_change *change)
 {
     const struct roster_peer *leader =
@@ -90,7 +92,7 @@ static bool knows_request(struct change_requests *requests, struct member_change
                    "the leader %s only supports feature level %u, but this operation requires "
                    "level %u: upgrade it, or start it without --feature-level",
                    MEMBER_NAME(leader->id), leader->status.feature_level,
-                   REQUEST_FEATURE_LEVEL); /* Fits. */
+                   REQUEST_FEATURE_LEVEL); /* Cannot be truncated. */
     finish(requests, change, STATUS_PERMISSION);
     return false;
 }
@@ -129,7 +131,7 @@ static void ask(struct change_requests *requests, struct member_change *change, 
         .invitation = slice_of_string(change->invitation),
     };
     if (is_invited && membership_feature_level(requests->options.table) < INVITED_FEATURE_LEVEL) {
-        return; /* The leader may not know what that is. */
+        return; /* The leader may not support invitations. */
     }
     if (requests->options.send(requests->options.data, requests->options.view->leader_id, &frame)) {
         change->was_asked = true;
@@ -150,28 +152,30 @@ void change_requests_add(struct change_requests *requests, struct member_change 
 
     change->number = requests->next_number++;
     queue_push(&requests->waiting, &change->base.message.link);
-    /* Asked for twice, a removal must not find the name gone. */
+    /* Resolve the name now, so that a repeated removal still finds the member once its row is
+     * gone. */
     row = membership_find_name(requests->options.table, change->name);
     if (row != NULL && !membership_is_addition(change->kind)) {
         change->id = row->id;
     }
-    /* The leader's program may not know this kind of change. */
+    /* The leader's version may not support this kind of change. */
     if (membership_feature_level(requests->options.table) < level_of(change->kind)) {
         change->reason = MEMBER_REASON_VERSION;
         (void)snprintf(change->text, sizeof change->text,
                        "the cluster uses feature level %u, but this operation requires level %u: "
                        "upgrade all members first",
                        membership_feature_level(requests->options.table),
-                       level_of(change->kind)); /* Fits. */
+                       level_of(change->kind)); /* Cannot be truncated. */
         finish(requests, change, STATUS_PERMISSION);
     } else if (change->wanted == MEMBER_TEMPORARY &&
                membership_feature_level(requests->options.table) < FEATURE_LEVEL_TEMPORARY) {
-        change->reason = MEMBER_REASON_BUSY; /* The node waits: the level may be about to rise. */
+        /* BUSY makes the joining node retry, because the level may be about to rise. */
+        change->reason = MEMBER_REASON_BUSY;
         (void)snprintf(change->text, sizeof change->text,
                        "the cluster uses feature level %u, but temporary members require level %d: "
                        "upgrade all members, and start them without --feature-level",
                        membership_feature_level(requests->options.table),
-                       FEATURE_LEVEL_TEMPORARY); /* Fits. */
+                       FEATURE_LEVEL_TEMPORARY); /* Cannot be truncated. */
         finish(requests, change, STATUS_PERMISSION);
     }
 }

@@ -1,10 +1,10 @@
-/* The changes of members that this node was asked for, until they are answered.
+/* Tracks the membership change requests that this node has received, until they are answered.
  *
- * Each is put to whoever leads (changes.h), again and again, until the answer is final: asking
- * twice is the same as asking once. If what was agreed upon still waits for members after a few
- * seconds, the answer says so.
+ * Each request is sent repeatedly to the current leader (changes.h) until the answer is final;
+ * requests are idempotent. If an accepted change is still waiting for members after a few seconds,
+ * the request completes with STATUS_TIMEOUT.
  *
- * The consensus thread. */
+ * For the consensus thread only. */
 #ifndef HOLDFAST_RAFT_CHANGE_REQUESTS_H
 #define HOLDFAST_RAFT_CHANGE_REQUESTS_H
 
@@ -12,15 +12,14 @@
 #include "raft/agreement/changes.h"
 
 struct change_requests_options {
-    uint64_t
-        first_number; /* Random, so that answers to an earlier process are not taken for ours. */
-    /* Borrowed; the owner keeps them current. */
+    uint64_t first_number; /* Random, so that answers to an earlier process match no request. */
+    /* Borrowed. The owner keeps the data up to date. */
     const struct seam_view *view;
     struct roster *roster;
     const struct membership_table *table;
-    struct changes *changes; /* Judges while this node leads. */
+    struct changes *changes; /* Handles the requests while this node is the leader. */
     void *data;
-    /* As in agreement.h. */
+    /* These callbacks are the same as in struct agreement_options. */
     bool (*send)(void *data, uint64_t peer, const struct frame *frame);
     void (*answer)(void *data, struct node_request *request);
 };
@@ -28,24 +27,24 @@ struct change_requests_options {
 struct change_requests {
     /* Private. */
     struct change_requests_options options;
-    struct queue waiting; /* struct member_change, by base.message.link. */
+    struct queue waiting; /* Pending struct member_change, linked by base.message.link. */
     uint64_t next_number;
 };
 
 void change_requests_init(struct change_requests *requests,
                           const struct change_requests_options *options);
 
-/* Takes @change until it is answered, which may be at once. */
+/* Queue @change. The module owns it until the answer callback, which may run during this call. */
 void change_requests_add(struct change_requests *requests, struct member_change *change);
 
-/* A leader has judged the request @number, which may have been answered meanwhile. */
+/* Handle a leader's verdict on request @number. Ignored if that request has already completed. */
 void change_requests_hear(struct change_requests *requests, uint64_t number,
                           const struct membership_judgement *judgement);
 
-/* Ask again, and answer what has waited too long. */
+/* Resend the pending requests, and complete those that have timed out. */
 void change_requests_tick(struct change_requests *requests, uint64_t now_ms);
 
-/* Answer all with STATUS_CLOSED. */
+/* Complete all pending requests with STATUS_CLOSED. */
 void change_requests_close(struct change_requests *requests);
 
 #endif

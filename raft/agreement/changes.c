@@ -1,4 +1,4 @@
-/* Judging requests, and proposing what is allowed. */
+/* Validates membership change requests on the leader, and proposes the allowed ones. */
 #include "raft/agreement/changes_private.h"
 #include "raft/members/lag.h"
 
@@ -10,10 +10,10 @@
 #define TARGET_VOTERS       3u
 #define REMOVE_TEMPORARY_MS (10u * 60 * 1000)
 
-/* --- What the leader knows --- */
+/* --- The leader's view of the members --- */
 
-/* A leader that was elected just now has no word on how long others were silent before; nor has
- * one whose process stood still. */
+/* Return the time from which to count the silence of @peer. That is never before this leader's
+ * election or the end of its last stall, because it cannot judge silence before then. */
 static uint64_t last_sign(const struct changes *changes, const struct roster_peer *peer)
 {
     uint64_t since_ms =
@@ -103,7 +103,7 @@ void changes_propose(struct changes *changes, struct operation *operations, uint
     changes->sequence = changes->options.propose(changes->options.data, &command);
 }
 
-/* --- Judging and proposing --- */
+/* --- Validating and proposing --- */
 
 void changes_operation_of(const struct changes *changes, const struct member_change *change,
                           uint64_t id, struct operation *operation)
@@ -123,7 +123,7 @@ void changes_operation_of(const struct changes *changes, const struct member_cha
     }
     switch (change->kind) {
     case MEMBER_CHANGE_UPDATE:
-        CHECK(row != NULL); /* Judged before. */
+        CHECK(row != NULL); /* membership_judge() has checked this. */
         operation->kind = OPERATION_MEMBER_PUT;
         member->zone = slice_of_string(row->zone);
         member->version = slice_of_string(row->version);
@@ -177,7 +177,7 @@ static const char *kind_text(enum member_change_kind kind)
     return texts[kind];
 }
 
-/* What the new node is to be. It gets the vote of the lost member, unless it does not want one. */
+/* Return the new node's desired role. With MEMBER_AUTO, it inherits the lost member's vote. */
 static enum member_wanted inherit_role(const struct changes *changes,
                                        const struct member_change *change,
                                        const struct membership_row *lost)
@@ -219,7 +219,7 @@ void changes_carry_out(struct changes *changes, const struct member_change *chan
             log_info("raft", "handing over leadership as requested term=%" PRIu64,
                      changes->options.view->term);
         }
-        return; /* If not, it is asked again. */
+        return; /* If the transfer did not start, the resent request retries it. */
     }
     lost = membership_is_replacement(change->kind)
                ? membership_find_name(changes->options.table, change->name)
@@ -247,7 +247,7 @@ bool changes_handle(struct changes *changes, uint64_t asker, const struct member
         return changes->options.accept_time(changes->options.data, change->from, judgement);
     }
     changes_look(changes, &view);
-    /* Only the new node itself knows whether it was offered an id before. */
+    /* Connect to the new node first: only that node knows whether it already has an id. */
     if (membership_is_addition(change->kind) &&
         (change->id == 0 || membership_find(changes->options.table, change->id) == NULL)) {
         changes_begin_dial(changes, asker, change, judgement);
@@ -260,7 +260,7 @@ bool changes_handle(struct changes *changes, uint64_t asker, const struct member
     return true;
 }
 
-/* --- Life --- */
+/* --- Lifecycle --- */
 
 void changes_init(struct changes *changes, const struct changes_options *options)
 {

@@ -1,20 +1,21 @@
-/* What the leader does to change the members and the feature level.
+/* The leader's side of changing the membership and the feature level.
  *
- * 1. It judges a request (membership.h), which comes again and again until the answer is final
- *    (change_requests.h). For a node that is to join, it first dials it, and offers it an id, which
- *    the node stores.
- * 2. What is allowed, it proposes: a command that changes the replicated table.
- * 3. Whoever leads compares the table with libraft's configuration, and takes one step after the
- *    other until they agree.
- * 4. The leader, asked again, says that it is done.
+ * 1. The leader validates a request (membership.h), which is resent until the answer is final
+ *    (change_requests.h). To add a node, it first connects to the node and offers it an id, which
+ *    the node persists.
+ * 2. If the change is allowed, the leader proposes a command that updates the replicated member
+ *    table.
+ * 3. The current leader changes libraft's configuration step by step until it matches the table.
+ * 4. When the request is next resent, the leader reports that the change is complete.
  *
- * What can go wrong:
- * - The leader is lost before 2: the next one is asked and begins anew; a node that stored an id is
- *   offered the same one. After 2 the change continues without a request.
- * - A leader whose table is older than its term would undo what others did: it waits until it has
- *   executed everything from before its term.
+ * Failure cases:
+ * - If the leader is lost before step 2, the next leader receives the request and starts over. A
+ *   node that has persisted an id is offered the same one. After step 2, the change needs no
+ *   request.
+ * - A leader with a stale table could undo its predecessors' changes, so it waits until it has
+ *   executed all entries of earlier terms.
  *
- * The consensus thread. */
+ * For the consensus thread only. */
 #ifndef HOLDFAST_RAFT_CHANGES_H
 #define HOLDFAST_RAFT_CHANGES_H
 
@@ -26,7 +27,7 @@
 #include "raft/protocols/roster.h"
 
 struct changes_options {
-    /* As in agreement.h; @cluster_id is borrowed. */
+    /* The same as in struct agreement_options. @cluster_id is borrowed. */
     const char *cluster_id;
     unsigned feature_level;
     unsigned target_voters;
@@ -35,7 +36,7 @@ struct changes_options {
     uint64_t remove_temporary_ms;
     uint64_t feature_delay_ms;
     bool is_new_cluster;
-    /* Borrowed; the owner keeps them current. */
+    /* Borrowed. The owner keeps the data up to date. */
     struct seam *seam;
     const struct seam_view *view;
     struct roster *roster;
@@ -43,80 +44,82 @@ struct changes_options {
     const struct batch *batch;
     struct handover *handover;
     void *data;
-    /* Have @command executed. Returns the number of its bundle in @batch. */
+    /* Propose @command. Returns the sequence number of its bundle in @batch. */
     uint64_t (*propose)(void *data, const struct command *command);
-    /* Connect to a node that waits to join; changes_met() and changes_joined() follow. */
+    /* Connect to a joining node. The owner reports back with changes_met() and changes_joined(). */
     void (*dial)(void *data, const char *peer_address, const char *invitation);
-    /* What became of the request that the member @asker, maybe this node, knows by @number. */
+    /* Deliver the verdict on request @number to the member @asker, which may be this node. */
     void (*tell)(void *data, uint64_t asker, uint64_t number,
                  const struct membership_judgement *judgement);
-    /* Judge MEMBER_CHANGE_ACCEPT_TIME, and carry it out. False: that is not possible yet. */
+    /* Validate and carry out MEMBER_CHANGE_ACCEPT_TIME. Returns false if that is not possible
+     * yet. */
     bool (*accept_time)(void *data, uint64_t date_ms, struct membership_judgement *judgement);
 };
 
 struct changes {
-    /* For reading. */
-    unsigned raised_level; /* Proposed as the cluster's feature level in this term; 0: none. */
-    bool is_quiet;         /* Nothing may be proposed, until a new voter has all there is. */
+    /* Callers may read these fields. */
+    unsigned raised_level; /* The feature level proposed in this term; 0 if there is none. */
+    bool is_quiet;         /* Proposals are paused until a member to be promoted has caught up. */
     /* Private. */
     struct changes_options options;
     uint64_t now_ms;
     uint64_t elected_ms;
     uint64_t ticked_ms;
-    uint64_t awake_ms; /* When this process last continued after it had stood still. */
+    uint64_t awake_ms; /* When this process last resumed after a stall. */
     bool is_stopped;
-    uint64_t sequence; /* Of the bundle with the last command; 0: none. */
-    uint64_t index;    /* Where it was committed; 0: not yet. */
+    uint64_t sequence; /* The bundle of the last proposed command; 0 if there is none. */
+    uint64_t index;    /* The log index of that bundle; 0 until it is committed. */
     uint64_t quiet_until_ms;
     uint64_t no_quiet_before_ms;
     struct log_limit log;
 
     bool is_dialling;
-    uint64_t asker; /* For whom: the member, and its number. */
+    uint64_t asker; /* The member whose request, @asker_number, caused the dial. */
     uint64_t asker_number;
     struct member_change dialled;
     uint64_t offered_id;
 
     struct level_age level_age;
-    unsigned awaited_level; /* The log says that the cluster will rise to it; 0: to none. */
+    unsigned awaited_level; /* The upcoming feature level that was last logged, or 0. */
 };
 
 void changes_init(struct changes *changes, const struct changes_options *options);
 
-/* This node has become the leader. */
+/* Call when this node has become the leader. */
 void changes_elected(struct changes *changes, uint64_t now_ms);
 
-/* Judge a request of the member @asker, and begin with what it needs. False: this node does not
- * lead, or cannot say yet. */
+/* Validate a request from the member @asker, and start the change if it is allowed. Returns
+ * false if this node is not the leader, or cannot decide yet. */
 MUST_USE bool changes_handle(struct changes *changes, uint64_t asker,
                              const struct member_change *change,
                              struct membership_judgement *judgement, uint64_t now_ms);
 
-/* The temporary member @id stops. Any node notes that, as it may lead next. True: this node leads,
- * and the removal is committed. */
+/* Record that the temporary member @id is shutting down. Every node does so, as it may lead
+ * next. Returns true if this node is the leader and the removal is committed. */
 MUST_USE bool changes_depart(struct changes *changes, uint64_t id, uint64_t now_ms);
 
-/* As agreement_met() and agreement_joined(). */
+/* These implement agreement_met() and agreement_joined(); see agreement.h. */
 MUST_USE bool changes_met(struct changes *changes, const struct frame_hello *hello,
                           bool has_authority, uint64_t random, struct frame *offer,
                           uint64_t wall_ms, uint64_t now_ms);
 void changes_joined(struct changes *changes, enum member_reason why, const char *text,
                     uint64_t now_ms);
 
-/* The bundle @sequence of this node, with any commands, is committed at @index. */
+/* Call for each of this node's bundles when it is committed at @index, whatever its commands. */
 void changes_committed(struct changes *changes, uint64_t sequence, uint64_t index);
 
-/* Take the next step, replace a dead voter, remove temporary members, raise the feature level. On
- * followers too, which keep track of the levels that members know. */
+/* Take the next configuration step, replace a dead voter, remove temporary members, and raise
+ * the feature level. Call this on followers too, so that they track the levels that members
+ * support. */
 void changes_tick(struct changes *changes, uint64_t now_ms);
 
-/* The end of a loop turn: take the next step, if all proposals wait for it. */
+/* Call at the end of each loop iteration. While proposals are paused, retries the promotion. */
 void changes_flush(struct changes *changes, uint64_t now_ms);
 
-/* This node is leaving: nothing more is judged or begun. */
+/* Stop handling requests and starting changes, because this node is shutting down. */
 void changes_stop(struct changes *changes);
 
-/* What holds at the end of each turn. */
+/* Assert the invariants that hold at the end of each loop iteration. */
 void changes_check_invariants(const struct changes *changes);
 
 #endif

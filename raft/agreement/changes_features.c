@@ -1,12 +1,12 @@
-/* The cluster's feature level (storage/schema/feature.h): the leader raises it when all members
- * know more.
- */
+/* Raises the cluster's feature level (storage/schema/feature.h) when all members support a
+ * higher one. */
 #include <inttypes.h>
 
 #include "raft/agreement/changes_private.h"
 #include "storage/schema/feature.h"
 
-/* What all say that they know, those that are away as they said last; 0: not all have. */
+/* Return the highest level that all members support, using the last report of absent ones.
+ * Returns 0 if a member has never reported. Silent temporary members are ignored. */
 static unsigned known_level(const struct changes *changes)
 {
     unsigned lowest = changes->options.feature_level;
@@ -28,7 +28,7 @@ static unsigned known_level(const struct changes *changes)
     return changes->options.roster->own_role == NODE_ROLE_NONE ? 0 : lowest;
 }
 
-/* Until the level rises, each node can go back to its earlier program. */
+/* The delay leaves time for a downgrade, which is possible only until the level rises. */
 static bool is_delayed(struct changes *changes, unsigned level)
 {
     uint64_t delay_ms = changes->options.feature_delay_ms;
@@ -57,7 +57,7 @@ void changes_raise_level(struct changes *changes)
         changes->awaited_level = 0;
     }
     level_age_see(&changes->level_age, known_level(changes), changes->now_ms);
-    /* Whoever is dialled may know less. */
+    /* Do not raise the level while a node is joining, as it may support only a lower one. */
     if (!changes_may_judge(changes) || changes_is_proposing(changes) || changes->is_dialling) {
         return;
     }

@@ -1,37 +1,37 @@
-/* What the files that implement changes.h share. */
+/* Internal declarations, shared by the files that implement changes.h. */
 #ifndef HOLDFAST_RAFT_CHANGES_PRIVATE_H
 #define HOLDFAST_RAFT_CHANGES_PRIVATE_H
 
 #include "raft/agreement/changes.h"
 
-/* changes.c. */
+/* Defined in changes.c. */
 
-/* Leads, and knows all that earlier leaders had agreed upon. */
+/* True if this node is the leader, and its member table has all changes of earlier leaders. */
 bool changes_may_judge(const struct changes *changes);
-/* The last command that this leader proposed is not in the table yet. */
+/* True if the last command that this leader proposed is still pending, and not in the table yet. */
 bool changes_is_proposing(const struct changes *changes);
-/* The members as this leader knows them. */
+/* Fill @view with this leader's current knowledge of the members. */
 void changes_look(const struct changes *changes, struct membership_view *view);
-/* The operation that makes @change for the member @id. It borrows from @change and the table. */
+/* Build the operation that applies @change to member @id. It points into @change and the table. */
 void changes_operation_of(const struct changes *changes, const struct member_change *change,
                           uint64_t id, struct operation *operation);
-/* One command on members or the feature level at a time. */
+/* Propose a command with @operations. Must not be called while changes_is_proposing() is true. */
 void changes_propose(struct changes *changes, struct operation *operations, uint32_t n);
-/* Begin what was judged to be allowed. */
+/* Start a change that @judgement allows. */
 void changes_carry_out(struct changes *changes, const struct member_change *change,
                        const struct membership_judgement *judgement);
 
-/* changes_joining.c: dial the node that @change is to add; one at a time. */
+/* changes_joining.c: connect to the node that @change adds. Only one dial runs at a time. */
 void changes_begin_dial(struct changes *changes, uint64_t asker, const struct member_change *change,
                         struct membership_judgement *judgement);
 
-/* changes_temporary.c: at each tick, remove the temporary members that have stopped or are silent.
- */
+/* changes_temporary.c: remove temporary members that have stopped or are silent. Call each tick. */
 void changes_remove_expired(struct changes *changes);
-/* Make room for the new node that was dialled. True: it has to wait, and is asked for again. */
+/* Remove a temporary member if the dialled node needs its place. Returns true if the new node
+ * must wait for a removal; its request is then resent. */
 bool changes_make_room(struct changes *changes, const struct membership_view *view);
 
-/* changes_features.c: at each tick, raise the feature level if it is time. */
+/* changes_features.c: raise the feature level if that is due. Call at each tick. */
 void changes_raise_level(struct changes *changes);
 
 #endif

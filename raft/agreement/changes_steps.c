@@ -1,17 +1,18 @@
-/* What the leader does without a request: it takes the steps that bring libraft's configuration to
- * what the table says, and replaces dead voters. */
+/* The leader's background work: it changes libraft's configuration step by step to match the
+ * member table, and replaces dead voters. */
 #include <inttypes.h>
 
 #include "raft/agreement/changes_private.h"
 #include "raft/model/member_name.h"
 
-#define QUIET_PAUSE_MS 1000u /* Between two times that nothing is proposed for a new voter. */
-/* Of members that make place and may vote again: leaders before would leave them their vote. */
+#define QUIET_PAUSE_MS 1000u /* The minimum gap between pauses of proposals for a promotion. */
+/* From this level on, a replaced dead voter may regain a vote later. Older leaders would misread
+ * that table row, and never demote the voter. */
 #define REPLACED_FEATURE_LEVEL 2u
-/* Between two ticks: the process has stood still, and could not hear anybody. */
+/* A gap this long between ticks means that the process stalled, and could not hear its peers. */
 #define STALL_MS (MEMBERSHIP_GONE_MS / 2)
 
-/* --- Steps --- */
+/* --- Configuration steps --- */
 
 static void end_quiet(struct changes *changes)
 {
@@ -21,7 +22,8 @@ static void end_quiet(struct changes *changes)
     }
 }
 
-/* The election timeout does not reflect the distance of a member that has no vote yet. */
+/* The longest pause of proposals. Add the member's round trip, because the election timeout
+ * covers only the distance to voters. */
 static uint64_t quiet_limit_ms(const struct changes *changes, uint64_t id)
 {
     const struct roster_peer *peer = roster_find(changes->options.roster, id);
@@ -30,9 +32,8 @@ static uint64_t quiet_limit_ms(const struct changes *changes, uint64_t id)
     return 2 * (uint64_t)changes->options.view->election_timeout_ms + round_trip_ms;
 }
 
-/* A member becomes a voter when it has everything that this leader has. Under load that is never
- * so, unless nothing is proposed for as long as it takes to send it there and hear back. False: it
- * has not yet. */
+/* True if member @id has the leader's whole log, as promotion to voter requires. Under load that
+ * never happens by itself, so pause proposals until the member has acknowledged the last entry. */
 static bool is_level(struct changes *changes, uint64_t id)
 {
     if (seam_match_index(changes->options.seam, id) == changes->options.view->last_index) {
@@ -105,7 +106,8 @@ static void step(struct changes *changes)
     take_step(changes, &next);
 }
 
-/* A dead voter that has made place may get a vote again when it is back and one is free. */
+/* After a dead voter's demotion, clear is_forced, so that it can fill a vacant seat if it
+ * returns. */
 static void release_replaced(struct changes *changes, uint64_t id)
 {
     const struct member_change change = {.kind = MEMBER_CHANGE_ROLE, .wanted = MEMBER_AUTO};
@@ -115,7 +117,7 @@ static void release_replaced(struct changes *changes, uint64_t id)
     changes_propose(changes, &operation, 1);
 }
 
-/* A voter that is dead for long makes place: at once with its successor, or for nobody. */
+/* Demote a long-dead voter and promote a standby in one command. Does nothing without a standby. */
 static void replace_dead(struct changes *changes)
 {
     const struct member_change promotion = {.kind = MEMBER_CHANGE_ROLE, .wanted = MEMBER_VOTER};
@@ -151,7 +153,7 @@ static void replace_dead(struct changes *changes)
 
 /* --- Events --- */
 
-/* One that is drained leads only if nobody else can. */
+/* A drained leader hands over as soon as another voter is eligible to lead. */
 static void watch_drain(struct changes *changes)
 {
     const struct membership_row *row =
@@ -174,7 +176,7 @@ void changes_tick(struct changes *changes, uint64_t now_ms)
         end_quiet(changes);
     }
     if (changes->options.view->state != SEAM_LEADER) {
-        changes->is_dialling = false; /* The asker asks the next one. */
+        changes->is_dialling = false; /* The requester retries with the next leader. */
     }
     step(changes);
     replace_dead(changes);

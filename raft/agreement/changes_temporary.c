@@ -1,9 +1,9 @@
-/* How the leader removes temporary members: those that stop, those that are silent, and those in
- * whose place a new node comes. */
+/* On the leader: removes temporary members that shut down, stay silent, or must make room for a
+ * new node. */
 #include "raft/agreement/changes_private.h"
 #include "raft/model/member_name.h"
 
-/* All in one command, as many may stop at the same moment. */
+/* Use a single command, because many temporary members may stop at the same time. */
 static void propose_removals(struct changes *changes, const uint64_t *ids, unsigned n)
 {
     const struct member_change removal = {.kind = MEMBER_CHANGE_REMOVE};
@@ -11,7 +11,7 @@ static void propose_removals(struct changes *changes, const uint64_t *ids, unsig
 
     for (unsigned i = 0; i < n; i++) {
         changes_operation_of(changes, &removal, ids[i], &operations[i]);
-        operations[i].member.wanted = MEMBER_TEMPORARY; /* Also if it has no row yet. */
+        operations[i].member.wanted = MEMBER_TEMPORARY; /* Even if the member has no row yet. */
     }
     changes_propose(changes, operations, n);
 }
@@ -62,7 +62,7 @@ bool changes_depart(struct changes *changes, uint64_t id, uint64_t now_ms)
 
     changes->now_ms = now_ms;
     if (peer != NULL) {
-        peer->has_departed = true; /* changes_remove_expired() does the rest. */
+        peer->has_departed = true; /* changes_remove_expired() proposes the removal. */
     }
     if (!changes_may_judge(changes)) {
         return false;
@@ -70,7 +70,7 @@ bool changes_depart(struct changes *changes, uint64_t id, uint64_t now_ms)
     if (membership_find_removed(table, id) != NULL) {
         return true;
     }
-    /* It stops while it joins. Its removal also stops an addition that comes later. */
+    /* The member stopped while joining. Recording its removal also blocks a later addition. */
     if (peer == NULL && !changes_is_proposing(changes) &&
         (membership_find(table, id) == NULL || membership_is_temporary(table, id))) {
         propose_removals(changes, &id, 1);
