@@ -1,5 +1,5 @@
-/* Values are equal if their 128-bit digests are. So a value is read once, however many operands it
- * is compared with, and whatever the order of their members. */
+/* Values are compared for equality by their 128-bit digests. So a value is read only once, however
+ * many operands it is compared with, and the order of an object's members does not matter. */
 #include "api/search/filter.h"
 
 #include <stdlib.h>
@@ -17,24 +17,24 @@ enum test {
     TEST_LTE,
     TEST_IN,
     TEST_NIN,
-    TEST_ALL, /* The conditions inside it hold. */
+    TEST_ALL, /* All nested conditions must hold. */
     TEST_OBJECT
 };
 
 struct condition {
     enum test test;
-    bool has_path; /* It applies to that member of the value. */
+    bool has_path; /* The condition applies to the value's member at @path. */
     struct buffer path;
-    unsigned end;          /* The index after the conditions inside it. */
-    struct buffer operand; /* Digests; or for an order, the bytes of a string or of a double. */
-    uint8_t kind;          /* Of the operand of an order. */
-    size_t most_values;    /* In any one operand. */
+    unsigned end;          /* The index after this condition's last nested condition. */
+    struct buffer operand; /* Operand digests; for range tests, the bytes of a string or double. */
+    uint8_t kind;          /* For range tests: kind_of() the operand. */
+    size_t most_values;    /* The number of JSON values in the largest operand. */
 };
 
 struct filter {
     struct buffer scratch;
     unsigned n_conditions;
-    struct condition conditions[FILTER_MEMBERS + 1]; /* Each is followed by those inside it. */
+    struct condition conditions[FILTER_MEMBERS + 1]; /* The condition tree, in preorder. */
 };
 
 /* --- Values --- */
@@ -55,7 +55,7 @@ static double take_number(struct slice *place, struct buffer *scratch)
     buffer_append(scratch, place->data, place->size - after.size);
     buffer_append_byte(scratch, '\0');
     *place = after;
-    return strtod((const char *)scratch->data, NULL) + 0.0; /* The sum turns -0 into 0. */
+    return strtod((const char *)scratch->data, NULL) + 0.0; /* Adding 0.0 turns -0 into 0. */
 }
 
 static XXH128_hash_t hash(struct slice bytes, uint8_t kind)
@@ -63,7 +63,8 @@ static XXH128_hash_t hash(struct slice bytes, uint8_t kind)
     return XXH3_128bits_withSeed(bytes.data, bytes.size, kind);
 }
 
-/* Moves *@place after the value. It gives up, with *@budget at 0, after so many values. */
+/* Hash the value at *@place, and move *@place past it. Each value, nested ones included,
+ * decrements *@budget. If that reaches 0, hashing stops and the result is meaningless. */
 static XXH128_hash_t digest(struct slice *place, size_t *budget, struct buffer *scratch)
 {
     const uint8_t kind = kind_of(*place);
@@ -102,7 +103,7 @@ static XXH128_hash_t digest(struct slice *place, size_t *budget, struct buffer *
 
 /* --- Paths --- */
 
-/* The size of "[12]" at the start of @path; or 0. */
+/* The length of an array index such as "[12]" at the start of @path, or 0 if there is none. */
 static size_t index_size(struct slice path)
 {
     size_t n = 1;
@@ -130,7 +131,8 @@ static struct slice element_at(struct slice array, struct slice index)
     return at;
 }
 
-/* The member with this name, or else the one at a path such as "place.city" or "tags[0]". */
+/* Returns the member whose name is exactly @path. If there is none, follows @path as a nested
+ * path such as "place.city" or "tags[0]". */
 static struct slice member_at(struct slice place, struct slice path, struct buffer *scratch)
 {
     const struct slice exact = jsonwalk_member(place, path, scratch);
@@ -236,7 +238,7 @@ bool filter_matches(struct filter *filter, struct slice place)
 
 /* --- Compiling --- */
 
-/* TEST_ALL: @name is no operator. */
+/* Returns TEST_ALL if @name is not an operator. */
 static enum test operator_of(struct slice name)
 {
     static const char *const names[] = {"$eq", "$ne", "$gt", "$gte", "$lt", "$lte", "$in", "$nin"};

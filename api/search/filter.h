@@ -1,5 +1,6 @@
-/* The filter of a search, evaluated on JSON text. The clients' stores have the same rules, and the
- * same cases (clients/typescript/test/lib/store-filters.json). Any thread, one at a time. */
+/* The filter of a search, evaluated on JSON text. The stores in the client libraries follow the
+ * same rules, and share the test cases in clients/typescript/test/lib/store-filters.json. Any
+ * thread may use a filter, but only one at a time. */
 #ifndef HOLDFAST_API_FILTER_H
 #define HOLDFAST_API_FILTER_H
 
@@ -11,13 +12,14 @@
 
 struct filter;
 
-/* @text is valid JSON, and is not kept. STATUS_INVALID names the rule that it breaks. */
+/* Compile @text, which must be valid JSON and is not retained. On STATUS_INVALID, @error names
+ * the rule that the filter breaks. */
 MUST_USE enum status filter_open(struct slice text, struct filter **filter, struct error *error);
 
-/* Each may read the whole value. */
+/* The number of members in the filter, including nested ones. Each may scan the whole value. */
 unsigned filter_members(const struct filter *filter);
 
-/* @place is one of jsonwalk.h. An empty one counts as null. */
+/* @place is the JSON value to test, as defined in jsonwalk.h. An empty place counts as null. */
 bool filter_matches(struct filter *filter, struct slice place);
 
 void filter_close(struct filter *filter); /* Accepts NULL. */

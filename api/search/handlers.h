@@ -4,7 +4,7 @@
 
 #include "api/http/request.h"
 
-/* For each api thread. */
+/* Limits on concurrent searches and on the memory of their result rows, per api thread. */
 #define SEARCHES_OF_THREAD    256U
 #define SEARCHES_OF_NAMESPACE 128U
 #define SEARCHES_OF_USER      4U

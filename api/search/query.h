@@ -1,24 +1,25 @@
-/* What POST search/items asks for. */
+/* The parsed body of a POST search/items request. */
 #ifndef HOLDFAST_API_SEARCH_QUERY_H
 #define HOLDFAST_API_SEARCH_QUERY_H
 
 #include "api/input/input.h"
 #include "api/search/vector.h"
 
-/* One allocation, which the slices point into, so that it can be a request's state. */
+/* A single allocation that the slices point into, so that request.state can own it. */
 struct search_query {
     struct slice prefix;
     struct slice field;
-    struct slice filter; /* filter_open() accepts it. */
+    struct slice filter; /* JSON text, already validated with filter_open(). */
     size_t limit;
     bool with_values;
     bool skips_invalid;
-    uint64_t deadline_ms; /* For the caller; 0 at first. */
+    uint64_t deadline_ms; /* Initially 0; the caller sets it when the search starts. */
     struct vector_query vector;
     uint8_t texts[];
 };
 
-/* As the functions of input.h. It also checks the caller's rights. Release *@query with free(). */
+/* Parse the request and check the client's rights. Reports errors as described in input.h.
+ * Release *@query with free(). */
 MUST_USE enum status search_query_read(struct input *input, struct search_query **query);
 
 #endif

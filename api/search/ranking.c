@@ -24,7 +24,7 @@ struct ranking {
     uint64_t value_bytes;
     size_t row_bytes;
     size_t n_hits;
-    struct hit hits[]; /* The best comes first. */
+    struct hit hits[]; /* Sorted by descending score. */
 };
 
 struct ranking *ranking_new(const struct search_query *query)
@@ -33,8 +33,8 @@ struct ranking *ranking_new(const struct search_query *query)
         memory_new_zeroed(1, sizeof *ranking + query->limit * sizeof(struct hit));
 
     ranking->query = query;
-    CHECK(filter_open(query->filter, &ranking->filter, NULL) ==
-          STATUS_OK); /* As query.h promises. */
+    /* Cannot fail: search_query_read() has validated the filter. */
+    CHECK(filter_open(query->filter, &ranking->filter, NULL) == STATUS_OK);
     return ranking;
 }
 
@@ -79,7 +79,7 @@ static void drop_worst(struct ranking *ranking)
 
 static bool keep(struct ranking *ranking, const struct item_row *row, double score)
 {
-    /* Rounded as it is printed, so that equal scores are in the order of their keys. */
+    /* Round to the printed precision, so that rows with equal printed scores stay in key order. */
     struct hit hit = {.score = round(score * 1e6) / 1e6 + 0.0};
     size_t at = ranking->n_hits;
 
@@ -153,7 +153,7 @@ struct response ranking_response(struct ranking *ranking)
     for (size_t i = 0; i < ranking->n_hits; i++) {
         const struct hit *hit = &ranking->hits[i];
 
-        buffer_append(&response.body, hit->row.data, hit->row.size - 1); /* Without its brace. */
+        buffer_append(&response.body, hit->row.data, hit->row.size - 1); /* Omit the last "}". */
         buffer_append_format(&response.body, ",\"score\":%.6f}%s", hit->score,
                              i + 1 < ranking->n_hits ? "," : "");
     }

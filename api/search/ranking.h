@@ -1,4 +1,5 @@
-/* The best rows of one search so far, and its response. It keeps nothing that a view has lent. */
+/* Collects the best rows of one search, and builds its response. Rows are copied, so a ranking can
+ * outlive the views that they came from. */
 #ifndef HOLDFAST_API_RANKING_H
 #define HOLDFAST_API_RANKING_H
 
@@ -7,21 +8,21 @@
 
 #define RANKING_ITEMS        100000U
 #define RANKING_VALUE_BYTES  (256U << 20)
-#define RANKING_FILTER_BYTES (8U << 20) /* One value's size, times the filter's members. */
+#define RANKING_FILTER_BYTES (8U << 20) /* Limit on an item's size times the filter's members. */
 
 struct ranking;
 
 /* @query is borrowed. */
 struct ranking *ranking_new(const struct search_query *query);
 
-/* Items come in the order of their keys. False: the search has failed, and the response says why.
- */
+/* Items must be added in key order. Returns false if the search has failed; ranking_response()
+ * then returns the error. */
 MUST_USE bool ranking_add(struct ranking *ranking, const struct item_row *row);
 
-/* Of the rows that it holds. */
+/* The total size of the rows that @ranking holds. */
 size_t ranking_bytes(const struct ranking *ranking);
 
-/* Once, after the last item or a failure. */
+/* Build the response. Call this once, after the last item or after a failure. */
 struct response ranking_response(struct ranking *ranking);
 
 void ranking_free(struct ranking *ranking);

@@ -31,18 +31,18 @@ struct batch {
 struct search {
     struct link link;
     struct request *request;
-    const struct search_query *query; /* The request's state. */
+    const struct search_query *query; /* Owned by request->state. */
     struct ranking *ranking;
     uint64_t namespace_id;
-    uint64_t number; /* In the order of arrival. */
-    uint64_t now_ms; /* Of the first view. */
+    uint64_t number; /* Sequence number, in order of arrival. */
+    uint64_t now_ms; /* The first view's time; all slices judge expiry by it. */
     struct buffer position;
     bool has_failed;
     unsigned n_turns;
-    /* Of the current slice. */
+    /* The current slice's deadline, and the items that it has scanned. */
     uint64_t end_ns;
     unsigned n_items;
-    /* For a state that exceeds memory. */
+    /* Used only if the state exceeds memory. */
     bool has_batches;
     bool is_warming;
     struct batch batch;
@@ -50,18 +50,18 @@ struct search {
     struct message warmed;
 };
 
-/* It exists only while the thread has searches. */
+/* The running searches of one api thread. Allocated only while there are any. */
 struct searches {
     uv_idle_t idle;
     uint64_t n_begun;
-    struct queue queue; /* In the order of their turns. */
+    struct queue queue; /* The searches, in the order in which they get their next slice. */
 };
 
-/* What ends a search. It is carried out after the view has ended, because a response can start the
- * connection's next request, which must not see that view. */
+/* The outcome of a search. It is acted on only after the view is closed, because a response can
+ * start the connection's next request, which must not see that view. */
 struct ending {
     struct response response;
-    uint64_t awaited_ms; /* Instead of a response: start again when the state has this time. */
+    uint64_t awaited_ms; /* If not 0, restart the search when the state reaches this time. */
 };
 
 static void begin(struct request *request, struct view *view);
@@ -77,7 +77,7 @@ static struct search *next_search(struct searches *searches, const struct search
 
 /* --- Warming --- */
 
-/* False: the batch is full, and @row belongs to the next one. */
+/* Returns false if the batch is full; @row then belongs to the next batch. */
 static bool add_to_batch(void *data, const struct item_row *row)
 {
     struct batch *batch = data;
@@ -97,9 +97,10 @@ static void touch(struct warmer_job *job, struct view *view)
     struct batch batch = {0};
 
     buffer_append_slice(&position, buffer_slice(&search->position));
+    /* A scan also reads the item before the batch, and the one after it. */
     view_prefetch_items(view, search->namespace_id, search->query->prefix, buffer_slice(&position),
-                        BATCH_ITEMS + 2, BATCH_BYTES); /* A walk also reads both neighbors. */
-    /* The slice meets the same error, and reports it. */
+                        BATCH_ITEMS + 2, BATCH_BYTES);
+    /* Ignore errors: the search's next slice hits the same error, and reports it. */
     (void)!view_items(view, search->namespace_id, search->query->prefix, ORDER_ASC, &position,
                       add_to_batch, &batch);
     buffer_close(&position);
@@ -155,7 +156,7 @@ static bool end_with(struct ending *ending, enum problem problem, const char *de
     return true;
 }
 
-/* This and the next function return whether the search has ended. */
+/* scan() and run_slice() return true if the search has ended, and then fill @ending. */
 static bool scan(struct search *search, struct view *view, struct ending *ending)
 {
     struct namespace_row ns;
@@ -211,7 +212,7 @@ static bool run_slice(struct search *search, size_t all_row_bytes, struct ending
     return has_ended;
 }
 
-/* --- Turns --- */
+/* --- Scheduling --- */
 
 static void on_closed(uv_handle_t *idle)
 {
@@ -241,8 +242,9 @@ static void finish(struct search *search, struct ending *ending)
     }
 }
 
-/* Gives the first search that is not warming. It goes to the end of the queue, after the other
- * searches of its namespace, which go there too. */
+/* Returns the first search that is not warming, or NULL. Moves the later searches of its
+ * namespace to the end of the queue, followed by the search itself, so that namespaces take
+ * turns. */
 static struct search *take_turn(struct searches *searches, size_t *all_row_bytes)
 {
     struct search *chosen = NULL;
@@ -286,7 +288,8 @@ static void on_turn(uv_idle_t *idle)
     struct search *search = take_turn(searches, &all_row_bytes);
     struct ending ending = {.awaited_ms = 0};
 
-    /* With equal shares, all searches of a burst would reach their deadline unfinished. */
+    /* A search gives every second turn to the oldest one of its namespace. With equal shares,
+     * all searches of a burst would reach their deadline unfinished. */
     if (search != NULL && ++search->n_turns % 2 == 0) {
         search = oldest_of_namespace(searches, search);
     }
@@ -299,14 +302,14 @@ static void on_turn(uv_idle_t *idle)
     }
 }
 
-/* --- Beginning --- */
+/* --- Starting a search --- */
 
 static struct slice caller_of(const struct request *request)
 {
     return slice_of(request->caller, request->caller_size);
 }
 
-/* False: the request was refused. */
+/* If too many searches are running, responds to @request with an error and returns false. */
 static bool admit(struct request *request, uint64_t namespace_id)
 {
     struct searches *searches = request->thread->searches;

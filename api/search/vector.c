@@ -7,8 +7,8 @@
 #include "base/core/check.h"
 #include "storage/json/jsonwalk.h"
 
-#define INTEGER_PEAK  4095 /* Times 128 and VECTOR_DIMENSIONS, this fits in 31 bits. */
-#define MOST_GROUPS   ((VECTOR_DIMENSIONS + 2) / 3) /* Of four characters. */
+#define INTEGER_PEAK  4095 /* INTEGER_PEAK * 128 * VECTOR_DIMENSIONS fits in 31 bits. */
+#define MOST_GROUPS   ((VECTOR_DIMENSIONS + 2) / 3) /* Groups of four base64 characters. */
 #define ENOUGH_DIGITS UINT64_C(100000000000000000)
 
 static struct vector_score without_score(enum vector_verdict verdict, size_t dimensions)
@@ -32,7 +32,8 @@ static bool is_digit(uint8_t byte)
     return (unsigned)(byte - '0') < 10;
 }
 
-/* Accurate to about 15 digits. The array's closing bracket ends each loop. */
+/* Parse a JSON number, accurate to about 15 digits. No bounds checks are needed, because the
+ * array's closing bracket ends every loop. */
 static double read_number(const uint8_t **text)
 {
     static const double tens[] = {1e0,  1e1,  1e2,  1e3,  1e4,  1e5,  1e6,  1e7,
@@ -69,8 +70,8 @@ static double read_number(const uint8_t **text)
     return digits == 0 ? 0 : sign * (double)digits * pow(10, (double)exponent);
 }
 
-/* Returns their count, and moves *@place after the array; 0: it is no array of numbers. Numbers
- * beyond VECTOR_DIMENSIONS are only counted. */
+/* Parse the array at *@place, move *@place past it, and return its length. Returns 0 if it is
+ * not an array of numbers. If the length exceeds VECTOR_DIMENSIONS, @numbers is not usable. */
 static size_t read_numbers(struct slice *place, double *numbers)
 {
     const uint8_t *at = place->data;
@@ -115,7 +116,7 @@ static struct vector_score score_numbers(const struct vector_query *query, struc
         return without_score(n == 0 ? VECTOR_MALFORMED : VECTOR_OTHER_LENGTH, n);
     }
     squares = product_of(numbers, numbers, n);
-    if (squares > 0 && squares < 1e-200) { /* The squares have lost digits. */
+    if (squares > 0 && squares < 1e-200) { /* The squares may have underflowed, so scale up. */
         for (size_t i = 0; i < n; i++) {
             numbers[i] *= 1e150;
         }
@@ -126,7 +127,9 @@ static struct vector_score score_numbers(const struct vector_query *query, struc
 
 /* --- Compact vectors --- */
 
-/* For each of four characters, its bits in three bytes. The fourth byte marks an invalid one. */
+/* Base64 decoding tables, one per position in a group of four characters. An entry has the
+ * character's bits within the three output bytes. Its fourth byte is nonzero for an invalid
+ * character. */
 static uint32_t sextets[4][256];
 
 static void fill_sextets(void)
@@ -154,7 +157,8 @@ static uint32_t decode_four(const uint8_t *text, int8_t *bytes)
     return bits;
 }
 
-/* Returns their count; 0: @text is not base64 of 1 to VECTOR_DIMENSIONS + 2 bytes. */
+/* Decode @text into @bytes, and return their count. Returns 0 unless @text is base64 of 1 to
+ * VECTOR_DIMENSIONS + 2 bytes. */
 static size_t read_bytes(struct slice text, int8_t *bytes)
 {
     const size_t n_groups = text.size / 4;
@@ -198,7 +202,7 @@ static struct vector_score score_compact(const struct vector_query *query, struc
     return cosine(sums.product, sums.squares, query->integers_length);
 }
 
-/* --- Queries and members --- */
+/* --- Reading queries and scoring items --- */
 
 bool vector_read_query(struct slice place, struct vector_query *query)
 {

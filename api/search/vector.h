@@ -1,5 +1,5 @@
-/* The cosine similarity of a query and stored vectors, which stay JSON text (docs/api/search.md).
- * Pure, any thread. */
+/* Computes the cosine similarity of a query and stored vectors, directly from their JSON text
+ * (docs/api/search.md). Pure functions, safe on any thread. */
 #ifndef HOLDFAST_API_VECTOR_H
 #define HOLDFAST_API_VECTOR_H
 
@@ -11,35 +11,37 @@
 
 struct vector_query {
     size_t dimensions;
-    /* Private. The numbers are scaled to a peak of 1, and the integers to one of 4095. */
+    /* Private. The largest magnitude is scaled to 1 in @numbers, and to 4095 in @integers. */
     double length;
     double integers_length;
     double numbers[VECTOR_DIMENSIONS];
     int16_t integers[VECTOR_DIMENSIONS];
-    size_t n_blocks; /* 0: only the portable code runs. */
+    size_t n_blocks; /* 0 if only the portable code is used. */
     struct vector_block blocks[VECTOR_DIMENSIONS / VECTOR_BLOCK_DIMENSIONS];
 };
 
 enum vector_verdict {
     VECTOR_SCORED,
-    VECTOR_MISSING, /* Absent or null. */
-    VECTOR_NONE,    /* An empty array. */
-    /* The others are invalid. */
+    VECTOR_MISSING, /* The item's member is absent or null. */
+    VECTOR_NONE,    /* The item's member is an empty array. */
+    /* The remaining verdicts mean that the vector is invalid. */
     VECTOR_MALFORMED,
     VECTOR_OTHER_LENGTH,
-    VECTOR_NO_DIRECTION, /* The sum of its squares is zero, or overflows. */
+    VECTOR_NO_DIRECTION, /* The sum of the vector's squares is zero, or overflows. */
 };
 
 struct vector_score {
     enum vector_verdict verdict;
-    double score;      /* If it is scored: from -1 to 1. */
-    size_t dimensions; /* If it has another length. */
+    double score;      /* For VECTOR_SCORED: from -1 to 1. */
+    size_t dimensions; /* For VECTOR_OTHER_LENGTH: the stored vector's length. */
 };
 
-/* @place, here and below, is one of jsonwalk.h. False unless it is a valid array of numbers. */
+/* Parse the JSON value at @place (see jsonwalk.h). Returns false unless it is an array of
+ * numbers that is a valid vector. */
 MUST_USE bool vector_read_query(struct slice place, struct vector_query *query);
 
-/* The best score of the vectors at @place; or why the first invalid one has none. */
+/* Score the vector or array of vectors at @place. Returns the best score, or the verdict of the
+ * first invalid vector. */
 struct vector_score vector_score(const struct vector_query *query, struct slice place,
                                  struct buffer *scratch);
 

@@ -11,15 +11,15 @@ AVX2 static __m256i load(const void *bytes)
     return _mm256_loadu_si256(bytes);
 }
 
-/* Uses the low four bits of each index. An index above 127 gives 0. */
+/* Look up 32 bytes in @table by the low four bits of each index. An index above 127 yields 0. */
 AVX2 static __m256i look_up(const uint8_t table[16], __m256i indexes)
 {
     return _mm256_shuffle_epi8(_mm256_broadcastsi128_si256(_mm_loadu_si128((const void *)table)),
                                indexes);
 }
 
-/* Gives 0 for each character that is not a digit of base64. A character's row in the ASCII table is
- * its high four bits, and its column the low four. */
+/* Returns 0 for each character that is not a base64 digit. A character's row in the ASCII table
+ * is its high four bits, and its column the low four. */
 AVX2 static __m256i validate(__m256i characters, __m256i rows)
 {
     static const uint8_t bit_of_row[16] = {1, 2, 4, 8, 16, 32, 64, 128};
@@ -29,10 +29,11 @@ AVX2 static __m256i validate(__m256i characters, __m256i rows)
     return look_up(rows_of_column, characters) & look_up(bit_of_row, rows);
 }
 
-/* Turns each four characters into one number of 24 bits. */
+/* Decode each group of four characters into one 24-bit number. */
 AVX2 static __m256i decode(__m256i characters, __m256i rows)
 {
-    /* What to subtract in each row. "/" shares its row with "+", so it counts as the row before. */
+    /* The amount to subtract from a character, by ASCII row. "/" shares its row with "+", so it
+     * uses the previous row's entry. */
     static const uint8_t excess[16] = {
         0,       (uint8_t)('/' - 63), (uint8_t)('+' - 62), (uint8_t)('0' - 52), 'A', 'A', 'a' - 26,
         'a' - 26};

@@ -1,5 +1,6 @@
-/* Decodes and multiplies a compact vector in one pass, on processors with AVX2. It takes only whole
- * blocks of 32 valid characters; vector.c does the rest. Pure, any thread. */
+/* Decodes a compact (base64) vector and multiplies it with the query in one pass, using AVX2.
+ * Handles only whole blocks of 32 valid characters; vector.c does the rest. Pure, safe on any
+ * thread. */
 #ifndef HOLDFAST_API_VECTOR_BLOCKS_H
 #define HOLDFAST_API_VECTOR_BLOCKS_H
 
@@ -7,23 +8,24 @@
 
 #define VECTOR_BLOCK_DIMENSIONS 24U
 
-/* That many integers of a query, in the order in which the decoder produces its bytes. */
+/* VECTOR_BLOCK_DIMENSIONS integers of a query, in the order of the decoder's output bytes. */
 struct vector_block {
     int16_t of_low_bytes[16];
     int16_t of_high_bytes[16];
 };
 
 struct vector_sums {
-    size_t dimensions; /* That were summed. */
+    size_t dimensions; /* The number of dimensions included in the sums. */
     int32_t product;
     int32_t squares;
 };
 
-/* Fills @blocks, and returns their number, which is 0 on other processors. At least one of the @n
- * integers remains, so no block has padding. */
+/* Fills @blocks and returns their number, which is 0 without AVX2. At least one of the @n
+ * integers is left for the portable code, so no block contains base64 padding. */
 size_t vector_blocks_prepare(const int16_t *integers, size_t n, struct vector_block *blocks);
 
-/* The sums over the start of @text. All are 0 unless it has @n_blocks valid blocks, and more. */
+/* The dot product and the sum of squares over the first @n_blocks blocks of @text. All fields
+ * are 0 unless those blocks are valid base64 and more text follows them. */
 struct vector_sums vector_blocks_sum(const struct vector_block *blocks, size_t n_blocks,
                                      struct slice text);
 
