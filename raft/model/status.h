@@ -148,7 +148,7 @@ struct node_member {
 #define CLUSTER_TIME_LEAST_STEP_MS INT64_C(10000)
 #define CLUSTER_TIME_DAY_MS        INT64_C(86400000)
 #define CLUSTER_TIME_MOST_STEP_MS  (7 * CLUSTER_TIME_DAY_MS)
-#define CLUSTER_TIME_UNSET_MS      INT64_C(1577836800000) /* Times before 2020 mean an unset clock. */
+#define CLUSTER_TIME_UNSET_MS      INT64_C(1577836800000) /* A clock before 2020 counts as unset. */
 
 /* Why this node could not send the state to a member, or could not get it. */
 struct state_failure {
