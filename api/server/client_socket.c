@@ -28,9 +28,11 @@
 #include "base/core/memory.h"
 #include "base/net/tls.h"
 
-#define RECORD_BYTES  (16u << 10)
-#define RECORD_EXTRA  64u         /* More than sealing adds to a record. */
-#define OWN_BYTES_MAX (64u << 10) /* Handshakes need a few; who reads none gets no more. */
+#define RECORD_BYTES (16u << 10)
+#define RECORD_EXTRA 64u /* Upper bound on the encryption overhead of a TLS record. */
+/* Limit on queued TLS protocol messages, for clients that do not read. A handshake needs a few
+ * KiB. */
+#define OWN_BYTES_MAX (64u << 10)
 
 static void on_turn(uv_idle_t *turn);
 
@@ -51,7 +53,7 @@ void client_sockets_close(struct client_sockets *sockets)
     buffer_close(&sockets->wire);
 }
 
-/* What thousands of small messages need is kept. */
+/* Empty @buffer. A small allocation is kept for the next message, and a large one is freed. */
 static void clear(struct buffer *buffer)
 {
     buffer_clear(buffer);
@@ -60,7 +62,7 @@ static void clear(struct buffer *buffer)
     }
 }
 
-/* --- What TLS itself has to say --- */
+/* --- Sending TLS protocol messages (handshake, alerts) --- */
 
 struct own_write {
     uv_write_t write;
@@ -72,13 +74,14 @@ static void on_own_written(uv_write_t *write, int rv)
 {
     struct own_write *own = write->data;
 
-    (void)rv; /* Who reads or writes next hears of it. */
+    (void)rv; /* The next read or write reports the error. */
     own->socket->own_bytes -= own->bytes.size;
     buffer_close(&own->bytes);
     free(own);
 }
 
-/* Send what is in @wire. Its place is behind all that was sealed before, and there it goes. */
+/* Send the TLS protocol messages in @wire. They must follow all records that were encrypted
+ * earlier, which libuv's write queue ensures. */
 static int send_own(struct client_socket *socket, struct buffer *wire)
 {
     uv_buf_t buf = uv_buf_init((char *)wire->data, (unsigned)wire->size);
@@ -138,7 +141,7 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
     struct client_socket *socket = handle->data;
     struct client_sockets *shared = socket->shared;
 
-    (void)suggested; /* The same for all. */
+    (void)suggested; /* libuv always suggests the same size. */
     if (has_handshake_input(socket)) {
         /* Only on_read() may stop the reading: uv_read_stop() clears the callback that libuv is
          * about to call. */
@@ -177,15 +180,15 @@ static void tell_failure(struct client_socket *socket, const struct error *error
     }
 }
 
-/* Many clients send their request when the last word of their handshake has arrived, and not before
- * (Nagle's algorithm). The system would wait 40 ms for something to send with that news. */
+/* Acknowledge the client's last handshake message immediately. With Nagle's algorithm, many
+ * clients hold their request back until that ACK, which the kernel would delay by 40 ms. */
 static void acknowledge(struct client_socket *socket)
 {
     int on = 1;
     int fd;
 
     if (uv_fileno((uv_handle_t *)&socket->tcp, &fd) == 0) {
-        (void)setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &on, sizeof on); /* Slower without. */
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &on, sizeof on); /* Only an optimization. */
     }
 }
 
@@ -223,7 +226,7 @@ static struct certificate *on_choose(void *data, const char *name)
     int size = sizeof reached;
 
     if (uv_tcp_getsockname(&socket->tcp, (struct sockaddr *)&reached, &size) != 0) {
-        reached.ss_family = AF_UNSPEC; /* It has gone already. */
+        reached.ss_family = AF_UNSPEC; /* The client has already disconnected. */
     }
     return certificates_choose(socket->shared->certificates, name,
                                (const struct sockaddr *)&reached);
@@ -258,10 +261,10 @@ static void join_queue(struct client_socket *socket)
     struct client_sockets *shared = socket->shared;
 
     CHECK(!socket->is_queued);
-    (void)uv_read_stop((uv_stream_t *)&socket->tcp); /* It always succeeds. */
+    (void)uv_read_stop((uv_stream_t *)&socket->tcp); /* Cannot fail. */
     queue_push(socket->has_begun ? &shared->continuing : &shared->beginning, &socket->queued);
     socket->is_queued = true;
-    CHECK(uv_idle_start(&shared->turn, on_turn) == 0); /* It may be active already. */
+    CHECK(uv_idle_start(&shared->turn, on_turn) == 0); /* The handle may already be active. */
 }
 
 static void leave_queue(struct client_socket *socket)
@@ -293,7 +296,7 @@ bool client_socket_read(struct client_socket *socket, bool wanted)
 {
     uv_stream_t *stream = (uv_stream_t *)&socket->tcp;
 
-    leave_queue(socket); /* Its bytes are unread, so it joins again when libuv reads it. */
+    leave_queue(socket); /* Its bytes stay unread, so on_read() will queue the socket again. */
     return wanted ? uv_read_start(stream, on_alloc, on_read) == 0 : uv_read_stop(stream) == 0;
 }
 
@@ -365,7 +368,7 @@ static void on_turn(uv_idle_t *turn)
         begin_one_handshake(sockets);
     }
     if (queue_is_empty(&sockets->beginning) && queue_is_empty(&sockets->continuing)) {
-        (void)uv_idle_stop(turn); /* It always succeeds. */
+        (void)uv_idle_stop(turn); /* Cannot fail. */
     }
 }
 
@@ -384,7 +387,7 @@ static void on_written(uv_write_t *write, int rv)
     socket->shared->on_sent(socket, rv);
 }
 
-/* Gives where @bytes are as they are sent; NULL: the connection is broken. */
+/* Encrypt @bytes if the socket uses TLS. Returns the buffer to send, or NULL on failure. */
 static struct buffer *seal(struct client_socket *socket, struct buffer *bytes)
 {
     struct buffer *wire = &socket->shared->wire;
@@ -417,7 +420,7 @@ enum status client_socket_send(struct client_socket *socket, struct buffer *byte
     }
     buf = uv_buf_init((char *)wire->data, (unsigned)wire->size);
     sent = is_later ? UV_EAGAIN : uv_try_write(stream, &buf, 1);
-    socket->has_begun = true; /* Who is answered before it has said a word hears it in plain. */
+    socket->has_begun = true; /* If we send before the client's first byte, stay in plaintext. */
     if (sent < 0 && sent != UV_EAGAIN) {
         clear(wire);
         return STATUS_IO;
@@ -450,13 +453,13 @@ void client_socket_limit(struct client_socket *socket, int unsent_bytes, unsigne
     if (uv_fileno((uv_handle_t *)&socket->tcp, &fd) != 0) {
         return;
     }
-    /* They fail for a broken connection only, as the next write will. */
+    /* These calls fail only on a broken connection, which the next write detects. */
     (void)setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_bytes, sizeof unsent_bytes);
     (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &unacknowledged_ms,
                      sizeof unacknowledged_ms);
 }
 
-/* --- Its life --- */
+/* --- Opening and closing --- */
 
 static void on_closed(uv_handle_t *handle)
 {
@@ -481,14 +484,14 @@ bool client_socket_open(struct client_socket *socket, struct client_sockets *sha
     return true;
 }
 
-/* Say that this was all, in words of TLS. */
+/* Send the TLS close_notify alert, if the socket uses TLS. */
 static void finish(struct client_socket *socket)
 {
     struct buffer *wire = &socket->shared->wire;
 
     if (socket->tls != NULL) {
         tls_finish(socket->tls, wire);
-        (void)send_own(socket, wire); /* Who does not hear it sees the end of the connection. */
+        (void)send_own(socket, wire); /* On failure, the client still sees the connection end. */
         clear(wire);
     }
 }

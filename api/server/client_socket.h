@@ -1,10 +1,11 @@
-/* The socket of one client: plain bytes in, plain bytes out. A client whose first byte begins TLS
- * speaks TLS, which nobody above has to know.
+/* The socket of one client. If the client's first byte starts a TLS handshake, the socket uses TLS
+ * transparently: its owner always reads and writes plaintext.
  *
- * 1. client_socket_open() takes a descriptor, and client_socket_read() lets it read.
- * 2. What comes is written to where on_room() says, and on_read() tells.
- * 3. client_socket_send() sends; what the system does not take at once, on_sent() tells later.
- * 4. client_socket_shut() ends our side, client_socket_close() all; then on_closed() runs.
+ * 1. client_socket_open() takes over a descriptor, and client_socket_read() starts reading.
+ * 2. Incoming bytes are stored in the buffer from on_room(), and reported by on_read().
+ * 3. client_socket_send() sends. If the kernel does not accept all bytes, on_sent() follows later.
+ * 4. client_socket_shut() ends the sending side. client_socket_close() closes the socket, and
+ *    on_closed() follows.
  *
  * TLS handshakes are expensive, so each step of a handshake waits in a queue, and each loop
  * iteration runs only a few steps. The loop does not poll a queued socket, so the cost of an
@@ -24,29 +25,30 @@ struct certificates;
 struct client_socket;
 struct tls;
 
-/* Limits of one loop iteration, which also begins one handshake. */
+/* Limits per loop iteration. In addition, each iteration begins at most one new handshake. */
 #define CLIENT_SOCKET_STEPS      4u  /* Steps of handshakes that have begun. */
-#define CLIENT_SOCKET_DEPARTURES 64u /* Queued sockets that end because the client has left. */
+#define CLIENT_SOCKET_DEPARTURES 64u /* Queued sockets dropped because their client has left. */
 
-#define CLIENT_SOCKET_ROOM_BYTES (32u << 10) /* Read at once from a client that speaks TLS. */
+#define CLIENT_SOCKET_ROOM_BYTES (32u << 10) /* Maximum size of one read from a TLS client. */
 
-/* What all sockets of a thread share. The caller sets the first fields, and zeroes the others. */
+/* State shared by all sockets of a thread. The caller sets the public fields, and zeroes the
+ * rest. */
 struct client_sockets {
-    struct certificates *certificates; /* NULL: none speaks TLS. */
-    /* The socket has waited for its turn, and its handshake begins now. Must not close it. */
+    struct certificates *certificates; /* NULL disables TLS. */
+    /* Called when a queued socket's handshake begins. Must not close the socket. */
     void (*on_handshake)(struct client_socket *socket);
-    /* Where the next bytes of this client go: at least one fits. */
+    /* Returns the buffer for the client's next bytes. It must have room for at least one byte. */
     uv_buf_t (*on_room)(struct client_socket *socket);
-    /* @size bytes are at @room; or, if it is negative, it was the last call: UV_EOF, or an error.
-     * It may run for bytes that came before client_socket_read() was told to stop. */
+    /* Reports @size bytes in @room. A negative @size is UV_EOF or an error, and is the last
+     * call. Bytes that were already received may still be reported after reading was stopped. */
     void (*on_read)(struct client_socket *socket, ssize_t size, const uv_buf_t *room);
-    /* The system has taken the rest; negative: the connection is broken. */
+    /* The kernel has accepted the rest of a send, or the connection broke (@result < 0). */
     void (*on_sent)(struct client_socket *socket, int result);
     void (*on_closed)(struct client_socket *socket);
     /* Private. */
     struct queue beginning;  /* Sockets that wait for their first step, the oldest first. */
     struct queue continuing; /* Sockets that wait for a later step, the oldest first. */
-    bool is_turn_of_newest;  /* The end of beginning that the next iteration takes from. */
+    bool is_turn_of_newest;  /* The next handshake is the newest in @beginning, not the oldest. */
     uv_idle_t turn;          /* Active while a socket is queued. */
     struct log_limit log_limit;
     struct buffer plain;
@@ -66,53 +68,57 @@ struct client_socket {
     uv_shutdown_t shutdown;
     struct link queued; /* In shared->beginning or shared->continuing, if is_queued. */
     bool is_queued;
-    bool has_begun;        /* The first byte has come, and told what it speaks. */
-    struct tls *tls;       /* NULL: plain. */
-    uint64_t handshake_ms; /* When it began. */
-    size_t own_bytes;      /* Of TLS itself, that the system has not taken yet. */
-    struct buffer sending; /* As it is sent. */
+    bool has_begun;        /* Whether the client uses TLS has been decided. */
+    struct tls *tls;       /* NULL for a plaintext connection. */
+    uint64_t handshake_ms; /* When the handshake began. */
+    size_t own_bytes;      /* Bytes of TLS handshake messages and alerts that are still queued. */
+    struct buffer sending; /* The bytes of the pending send, encrypted if TLS is used. */
 };
 
-/* Takes @fd. False: the system does not let us use it; close the socket all the same. */
+/* Takes ownership of @fd. Returns false if libuv rejects it; the caller must still call
+ * client_socket_close(). */
 bool client_socket_open(struct client_socket *socket, struct client_sockets *shared,
                         uv_loop_t *loop, int fd);
 
-/* Read, or stop. False: the client is not connected any more. */
+/* Start or stop reading, according to @wanted. Returns false if the client has disconnected. */
 bool client_socket_read(struct client_socket *socket, bool wanted);
 
-/* Does the client speak TLS? */
+/* True if the client uses TLS. */
 static inline bool client_socket_is_encrypted(const struct client_socket *socket)
 {
     return socket->tls != NULL;
 }
 
-/* Whether its handshake is unfinished, and began more than @most_ms before @now_ms on the loop's
- * clock. The wait for the first step does not count, because the client is not its cause. */
+/* True if the handshake is unfinished, and began more than @most_ms before @now_ms on the loop's
+ * clock. The wait for the first step does not count, because the client did not cause it. */
 bool client_socket_is_stuck(const struct client_socket *socket, uint64_t now_ms, unsigned most_ms);
 
-/* Send what is in @bytes, and empty it. STATUS_OK: the system has taken all. STATUS_BUSY: it takes
- * the rest later, and on_sent() tells; until then nothing else may be sent. STATUS_IO: the
- * connection is broken. @is_later: leave it to later turns, as others wait. */
+/* Send @bytes, and empty that buffer. Returns STATUS_OK if the kernel accepted everything, and
+ * STATUS_IO if the connection is broken. After STATUS_BUSY, nothing else may be sent until
+ * on_sent() is called. @is_later defers the completion to on_sent(), so that other connections are
+ * served first. */
 MUST_USE enum status client_socket_send(struct client_socket *socket, struct buffer *bytes,
                                         bool is_later);
-/* What was given to the last client_socket_send() as it is sent: all of it until on_sent(). */
+/* The buffer of the pending send, encrypted if TLS is used. It keeps its full size until
+ * on_sent(). */
 static inline const struct buffer *client_socket_sending(const struct client_socket *socket)
 {
     return &socket->sending;
 }
-/* What of it the system has not taken yet. */
+/* The number of queued bytes that the kernel has not accepted yet. */
 size_t client_socket_unsent(const struct client_socket *socket);
 
-/* For a client that takes little at a time: let the system hold @unsent_bytes at most, and give the
- * connection up if nothing arrives for @unacknowledged_ms. */
+/* Limit the cost of a slow client: the kernel buffers at most @unsent_bytes, and drops the
+ * connection if data stays unacknowledged for @unacknowledged_ms. */
 void client_socket_limit(struct client_socket *socket, int unsent_bytes,
                          unsigned unacknowledged_ms);
 
-/* After what is being sent, say that this was all. on_read() tells if that fails. False: the client
- * is not connected any more. */
+/* Shut down the sending side after the pending data. A later failure is reported by on_read().
+ * Returns false if the client has disconnected. */
 bool client_socket_shut(struct client_socket *socket);
 
-/* At once. @is_cut: let the client see that something is missing. */
+/* Close the socket immediately. With @is_cut, reset the connection, so that the client can
+ * detect that the response is incomplete. */
 void client_socket_close(struct client_socket *socket, bool is_cut);
 
 #endif

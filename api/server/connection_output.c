@@ -1,17 +1,17 @@
 /* The output of a connection.
  *
- * 1. connection_answer() appends a response to out.
- * 2. connections_flush() gives out to the socket at the end of the loop's turn.
- * 3. If the body comes from a source, its next piece is read when the socket has sent all. So that
- * requests do not wait for thousands of bodies, these get BODIES_NS of each turn. */
+ * 1. connection_answer() appends a response to the connection's buffer, c->out.
+ * 2. connections_flush() passes c->out to the socket at the end of the loop iteration.
+ * 3. If the body comes from a body_source, its next piece is read once the previous one was sent.
+ *    All such bodies together get BODIES_NS per iteration, so that they do not delay requests. */
 #include "api/access/cors.h"
 #include "api/metrics/metrics.h"
 #include "api/server/connection_private.h"
 #include "base/core/check.h"
 
-/* Leaves room for the frame of a chunk, so that the buffer is not larger than the limit. */
+/* Leaves room for the chunked encoding's framing, so that the buffer stays within the limit. */
 #define OPEN_PIECE_BYTES (LIMIT_OPEN_BODY_BYTES - 64)
-#define HEAD_BYTES       512u /* For the status line and the header fields of every answer. */
+#define HEAD_BYTES       512u /* Room for the status line and the standard header fields. */
 #define BODIES_NS        1000000u
 
 void connection_flush_soon(struct connection *c)
@@ -25,7 +25,7 @@ void connection_flush_soon(struct connection *c)
 
 /* --- Bodies from a source --- */
 
-/* Append the next piece to out, framed as the client wants it. */
+/* Append the body's next piece to c->out, as a chunk if the response uses chunked encoding. */
 static enum body_progress read_piece(struct connection *c)
 {
     struct body_source *source = c->source;
@@ -65,7 +65,7 @@ static void read_source(struct connection *c)
         connection_go_on(c);
         break;
     case BODY_FAILED:
-        connection_close(c); /* The client sees that the end is missing. */
+        connection_close(c); /* The client can detect that the body is truncated. */
         break;
     }
 }
@@ -97,13 +97,13 @@ static void take_source(struct connection *c, struct response *response)
     c->streamed_bytes = 0;
     connection_move(c, STREAMING);
     if (connection_has_open_body(c)) {
-        /* Without this, the system buffers megabytes for a client that does not read, and keeps
-         * trying for a quarter of an hour to reach one that has vanished. */
+        /* Without this, the kernel buffers megabytes for a client that does not read, and
+         * retransmits for 15 minutes to one that has vanished. */
         client_socket_limit(&c->socket, LIMIT_OPEN_BODY_BYTES, c->all->times.write_ms);
     }
 }
 
-/* --- Answers --- */
+/* --- Responses --- */
 
 static size_t size_if_large(const struct buffer *buffer)
 {
@@ -122,7 +122,8 @@ void connection_count_answers(struct connection *c)
     }
 }
 
-/* False if large answers already take all that they may, or there is no memory for this one. */
+/* Returns false if @response would exceed the memory limit for all large responses, or if the
+ * allocation fails. */
 static bool make_room_for(struct connection *c, const struct response *response)
 {
     const struct connections_shared *shared = c->all->shared;
@@ -136,7 +137,7 @@ static bool make_room_for(struct connection *c, const struct response *response)
            buffer_try_reserve(&c->out, HEAD_BYTES + response->headers.size + size);
 }
 
-/* Clients that ask for much and take it slowly must not fill the memory. */
+/* Clients that request large responses and read them slowly must not exhaust the memory. */
 void connection_limit_answer(struct connection *c, struct response *response)
 {
     if (!response->is_of_read || response->body.size <= LIMIT_UNSENT_BYTES ||
@@ -160,7 +161,7 @@ void connection_answer(struct connection *c, struct response *response)
     };
 
     if (form.is_old && response->source != NULL && response->source->size == BODY_SIZE_UNKNOWN) {
-        c->keep_alive = false; /* Its end is that of the connection. */
+        c->keep_alive = false; /* In HTTP/1.0, only closing the connection ends such a body. */
     }
     form.keep_alive = c->keep_alive;
     cors_answer(&c->all->shared->origins, &c->request, response);
@@ -174,7 +175,7 @@ void connection_answer(struct connection *c, struct response *response)
 
 /* --- Sending --- */
 
-/* All that was there is with the system. */
+/* Called when the kernel has accepted all pending output. */
 static void after_sending(struct connection *c)
 {
     recorder_sent(&c->all->recorder, &c->unsent_record, connection_now_ms(c));
@@ -202,8 +203,8 @@ void connection_on_sent(struct client_socket *socket, int result)
     }
 }
 
-/* Of a body that goes on the system gets all in a later turn: a client that takes it fast must not
- * keep the others waiting. */
+/* For a streamed body, the send always completes asynchronously, so that a fast client cannot
+ * keep the other connections waiting. */
 static void send_out(struct connection *c)
 {
     bool goes_on = c->state == STREAMING && c->streamed_bytes > 0;
@@ -229,7 +230,7 @@ static void send_out(struct connection *c)
 static void flush(struct connection *c)
 {
     if (c->is_writing) {
-        return; /* connection_on_sent() goes on. */
+        return; /* connection_on_sent() continues when the pending send completes. */
     }
     if (c->state == STREAMING && c->out.size == 0) {
         read_source(c);
@@ -241,13 +242,13 @@ static void flush(struct connection *c)
         send_out(c);
     }
     if (c->state == WAITING && c->out.size == 0) {
-        buffer_close(&c->out); /* Thousands that wait hold no buffers. */
+        buffer_close(&c->out); /* Thousands of idle streams must not each hold a buffer. */
     }
     connection_check(c);
 }
 
-/* The next one with an answer; if there is none, with a body until *@end_ns, which the first one
- * sets. */
+/* Returns the next connection to flush, or NULL. Connections with a response come first.
+ * Streamed bodies follow until *@end_ns, which is set when the first one is returned. */
 static struct link *next_to_flush(struct connections *connections, uint64_t *end_ns)
 {
     struct link *link = queue_pop(&connections->dirty);
@@ -258,7 +259,7 @@ static struct link *next_to_flush(struct connections *connections, uint64_t *end
     }
     now_ns = uv_hrtime();
     *end_ns = *end_ns == 0 ? now_ns + BODIES_NS : *end_ns;
-    /* When the server stops, nothing is more urgent than that all of them come to their end. */
+    /* At shutdown, ending all bodies is the priority, so the time limit does not apply. */
     return now_ns < *end_ns || connections->thread->is_draining ? queue_pop(&connections->bodies)
                                                                 : NULL;
 }
@@ -279,7 +280,7 @@ void connections_flush(struct connections *connections)
         c->is_dirty = false;
         flush(c);
     }
-    /* Neither can fail. */
+    /* Neither call can fail. */
     if (queue_is_empty(&connections->bodies)) {
         (void)uv_idle_stop(&connections->busy);
     } else {

@@ -1,7 +1,8 @@
-/* Serves the web console. Its files hold no data, so they need no right.
+/* Serves the web console. Its files contain no user data, so they require no access rights.
  *
- * /ui/ is index.html, which is never cached. It names the other files below /ui/HASH/, where they
- * never change. A node serves only its own hash, so a page cannot mix files of two versions. */
+ * /ui/ is index.html, which is never cached. It references the other files under /ui/HASH/, where
+ * they never change. A node serves only its own hash, so a page cannot mix files of two
+ * versions. */
 #include <string.h>
 
 #include "api/http/problem.h"
@@ -26,7 +27,7 @@ static bool refuse_if_off(struct request *request)
     return true;
 }
 
-/* NULL for a file that is not served below the hash. */
+/* The content type for @path, or NULL if such files are not served under /ui/HASH/. */
 static const char *type_of(struct slice path)
 {
     static const struct {
@@ -66,7 +67,7 @@ static void write_index(struct response *response)
     response->content_type = "text/html; charset=utf-8";
 }
 
-/* @path is HASH/FILE. False, with nothing written, if there is no such file. */
+/* @path is HASH/FILE. Returns false and leaves @response unchanged if there is no such file. */
 static bool write_file(struct slice path, struct response *response)
 {
     const char *hash = console_files_hash();
@@ -104,7 +105,7 @@ void console_get(struct request *request)
     request_respond(request, &response);
 }
 
-/* The target is relative, so it keeps the prefix of a proxy. It is the same from / and from /ui. */
+/* The redirect is relative, so it preserves a proxy's path prefix. It works from both / and /ui. */
 void console_redirect(struct request *request)
 {
     struct response response = {.status = 302};

@@ -106,7 +106,7 @@ static void compute_hash(void)
 {
     uint64_t value = XXH3_64bits(holdfast_console, total_size());
 
-    (void)snprintf(hash, sizeof hash, "%016" PRIx64, value); /* It fits. */
+    (void)snprintf(hash, sizeof hash, "%016" PRIx64, value); /* Cannot be truncated. */
 }
 
 const char *console_files_hash(void)

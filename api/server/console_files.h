@@ -1,4 +1,4 @@
-/* The files of api/console, which are part of the program. Any thread. */
+/* The files of api/console, embedded in the executable. Thread-safe. */
 #ifndef HOLDFAST_API_CONSOLE_FILES_H
 #define HOLDFAST_API_CONSOLE_FILES_H
 

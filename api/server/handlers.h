@@ -1,6 +1,7 @@
 /* The handlers of health, metrics, documentation and the console.
  *
- * A handler answers exactly once, at once or later from the same thread (api/http/request.h). */
+ * A handler responds exactly once, immediately or later from the same thread
+ * (api/http/request.h). */
 #ifndef HOLDFAST_API_SERVER_HANDLERS_H
 #define HOLDFAST_API_SERVER_HANDLERS_H
 

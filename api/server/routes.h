@@ -1,10 +1,10 @@
-/* The routes of the API. Any thread. */
+/* The route table of the API. Constant, so any thread may read it. */
 #ifndef HOLDFAST_API_ROUTES_H
 #define HOLDFAST_API_ROUTES_H
 
 #include "api/dispatch/router.h"
 
-/* Ends with a NULL pattern. */
+/* The last entry has a NULL pattern. */
 extern const struct route routes[];
 
 #endif
