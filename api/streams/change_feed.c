@@ -1,13 +1,13 @@
-/* What changes in a namespace, as it changes: a frame for each revision, which names the resources
- * and not their contents. A client lists them, and follows from the revision of the list.
+/* The change feed of a namespace: one frame per revision, which names the changed resources without
+ * their contents. A client first lists the resources, then follows from the revision of that list.
  *
- * A feed reads the change log itself until it has reached the newest revision. Then it is idle, and
- * skips all revisions until its watch reports a change that fits.
+ * A feed reads the change log itself until it reaches the newest revision. Then it is idle, and
+ * skips all revisions until its watch reports a matching change.
  *
- * What can go wrong: the change log does not reach back to where the client was, as it keeps an
- * hour and a million revisions, and a restore makes it begin again; or the namespace was imported
- * since. Then a "reset" frame asks the client to list once more. A feed ends when its namespace is
- * deleted or replaced. */
+ * A "reset" frame makes the client list again. It is sent if the namespace was imported after the
+ * client's revision, or if the change log lacks that revision: the log keeps at most an hour and a
+ * million revisions, and starts over after a restore. A feed ends when its namespace is deleted or
+ * replaced. */
 #include <stdlib.h>
 
 #include "api/access/scope.h"
@@ -22,21 +22,22 @@
 #include "base/core/memory.h"
 #include "storage/state/change.h"
 
-/* Revisions that one piece looks at. A filter may fit none of millions. */
+/* Maximum revisions scanned per piece of the body, as a filter may match none of millions. */
 #define MOST_REVISIONS 2000u
-/* A revision counts once more for each so many of its changes. */
+/* This many changes count as one additional revision toward MOST_REVISIONS. */
 #define CHANGES_PER_REVISION 32u
 
 struct change_feed {
     struct live_body body;
     struct watch watch;
     uint64_t namespace_id;
-    uint64_t seen;        /* The revision up to which changes were looked at, ... */
-    uint64_t told;        /* ... and the last one that the client was told. */
-    bool is_new;          /* The client knows no revision yet. */
-    bool needs_reset;     /* Its revision is from before the namespace was imported. */
-    bool is_idle;         /* The watch has reported nothing above seen. */
-    struct buffer prefix; /* Of resources; empty: any. So are the next two. */
+    uint64_t seen;    /* The last revision that was scanned or skipped. */
+    uint64_t told;    /* The last revision that was sent to the client. */
+    bool is_new;      /* The client knows no revision yet. */
+    bool needs_reset; /* The client's revision predates the namespace's import. */
+    bool is_idle;     /* Caught up, and the watch has reported nothing after @seen. */
+    /* Filters on the resource path, agent and user. An empty filter matches everything. */
+    struct buffer prefix;
     struct buffer agent_id;
     struct buffer user_id;
 };
@@ -48,7 +49,7 @@ static bool fits(const struct buffer *wanted, struct slice value)
     return wanted->size == 0 || slice_equals(buffer_slice(wanted), value);
 }
 
-/* By all filters but the prefix. */
+/* True if @change passes all filters except the prefix, which the caller checks. */
 static bool is_wanted(const struct change_feed *feed, const struct change *change)
 {
     return change->namespace_id == feed->namespace_id && change->resource != RESOURCE_NAMESPACE &&
@@ -77,7 +78,7 @@ static const char *action_name(const struct change *change)
     return names[change->action];
 }
 
-/* Leaves @frame empty if nothing in the set is wanted, as is so with most. */
+/* Leaves @frame empty if no change in @set passes the filters, which is the common case. */
 static void render_frame(const struct change_feed *feed, const struct change_set *set,
                          struct buffer *frame)
 {
@@ -108,7 +109,7 @@ static void render_frame(const struct change_feed *feed, const struct change_set
     buffer_close(&resource);
 }
 
-/* The client is at the revision up to which changes were looked at. */
+/* Send a frame of type @event that moves the client's position to feed->seen. */
 static void write_position(struct change_feed *feed, const char *event)
 {
     struct buffer frame = BUFFER_EMPTY;
@@ -139,7 +140,7 @@ static enum status write_revision(struct change_feed *feed, struct view *view, u
 
     if (status == STATUS_NOT_FOUND) {
         if (live_body_has_begun(&feed->body)) {
-            return STATUS_END; /* The client has got a part of it. */
+            return STATUS_END; /* The frame was partly sent, and cannot be completed. */
         }
         reset(feed, view);
         return STATUS_OK;
@@ -157,7 +158,7 @@ static enum status write_revision(struct change_feed *feed, struct view *view, u
     return status;
 }
 
-/* Nothing up to @revision fits, if the feed is idle. It is not idle afterwards. */
+/* End the idle state. An idle feed skips to @revision, because no change up to there matched. */
 static void wake(struct change_feed *feed, uint64_t revision)
 {
     if (feed->is_idle && revision > feed->seen) {
@@ -226,7 +227,7 @@ static void close_feed(struct live_body *body)
     free(feed);
 }
 
-/* --- Beginning --- */
+/* --- Request handling --- */
 
 struct feed_request {
     struct slice prefix;
@@ -258,7 +259,7 @@ static enum status read_request(struct input *input, struct feed_request *asked)
     return status;
 }
 
-/* By one of its filters; on_news() checks the others. */
+/* A watch covers only one of the feed's filters; on_news() checks the others. */
 static void begin_watch(struct watches *watches, struct change_feed *feed, const struct view *view,
                         const struct feed_request *asked)
 {
@@ -297,7 +298,7 @@ static void answer(struct request *request, struct view *view, const struct feed
     live_body_respond(&feed->body, request);
 }
 
-/* When the request comes, with @view NULL, and when it may look. */
+/* Called with a NULL @view when the request arrives, and again with a view once it may read. */
 static void feed_from(struct request *request, struct view *view)
 {
     struct feed_request asked;

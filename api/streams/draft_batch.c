@@ -1,6 +1,6 @@
-/* POST of parts for many drafts. They share one linearizable read, and one wake-up of the consensus
- * thread. Each draft goes through the same code as if it were sent alone, with a copy of the
- * request whose response becomes that draft's result. */
+/* A POST that adds parts to many drafts. The drafts share one linearizable read, and one wake-up of
+ * the consensus thread. Each goes through the same code as if it were sent alone, with a copy of
+ * the request whose response becomes that draft's result. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -17,13 +17,13 @@
 struct batched_draft {
     struct draft_addition addition;
     struct batch *batch;
-    struct buffer problem; /* Empty unless it was refused. */
+    struct buffer problem; /* The error response's body; empty unless the draft was refused. */
 };
 
 struct batch {
     struct request *request;
-    struct request
-        single; /* The copy. It borrows from @request, and its owner is the current draft. */
+    /* The shallow copy of @request that handles one draft. Its owner is the current draft. */
+    struct request single;
     size_t n_pending;
     size_t n_drafts;
     struct batched_draft drafts[];
@@ -31,7 +31,7 @@ struct batch {
 
 /* --- Reading --- */
 
-/* Ignoring a condition would let a write pass that its sender wanted to be refused. */
+/* Refuse unsupported preconditions: ignoring one could allow a write that should have failed. */
 static enum status read_headers(struct input *input, struct preconditions *defaults)
 {
     static const char *const refused[] = {"If-Match", "If-None-Match", "Session-Epoch"};
@@ -164,7 +164,7 @@ static void on_added(struct message *message)
     struct batch *batch = draft->batch;
 
     batch->single.owner = draft;
-    (void)draft_write_end(&batch->single, &draft->addition); /* keep_problem() gets a refusal. */
+    (void)draft_write_end(&batch->single, &draft->addition); /* keep_problem() records any error. */
     batch->n_pending--;
     respond_if_done(batch);
 }
@@ -205,7 +205,8 @@ static void add_all(struct request *request, struct view *view, uint64_t namespa
     batch->single.route = "/sessions/{s}/drafts"; /* For request_detail_not_found(). */
     batch->single.n_captures = 1;
     batch->single.respond = keep_problem;
-    /* A session that is just expiring must not delay the others, so only the log's time counts. */
+    /* Judge expiry only by the last log entry's time, so that a session that is just expiring
+     * does not delay the other drafts. */
     view->now_ms = 0;
     for (size_t i = 0; i < n; i++) {
         add_one(batch, view, namespace_id, json_array_get(list, i), defaults);

@@ -1,12 +1,13 @@
-/* A follower reads the session's drafts in the order of their changes, and remembers only those
- * that its client shows. It forgets a draft when it sends the event, or a frame without parts.
- * If a task writes the draft, the follower watches that task, and ends the draft with its attempt.
+/* A follower reads the session's drafts in the order of their changes, and tracks only those that
+ * its client displays. It forgets a draft when it sends the draft's event, or a frame without
+ * parts. If a task writes the draft, the follower watches the task, and ends the draft when the
+ * attempt ends.
  *
  * What can go wrong:
- * - The event is appended and removed again before it is sent. The client is told of the end when
- *   the table drops the draft.
+ * - The event is appended and removed again before it is sent. Then the client is notified of the
+ *   draft's end when the draft table drops the draft.
  * - The table removes a draft before the follower has seen its end. Then the follower checks each
- *   draft that the client shows. */
+ *   draft that the client displays. */
 #include "api/streams/draft_follower.h"
 
 #include <search.h>
@@ -19,31 +20,32 @@
 #include "storage/json/document.h"
 #include "storage/nouns/draft.h"
 
-/* Of the parts in one frame, unless a single one is larger. */
+/* Maximum size of the parts in one frame. A single part may exceed it. */
 #define FRAME_BYTES (8u << 10)
-/* Lookups for one piece of the body, so that other clients are served in between. */
+/* Maximum lookups per piece of the body, so that other clients are served in between. */
 #define MOST_STEPS 1000u
 
 /* How much of a draft the client has. */
 struct progress {
     uint64_t version;
     uint32_t n_parts;
-    size_t size; /* Of those parts. */
+    size_t size; /* Total bytes of those parts. */
 };
 
 struct shown_draft {
-    struct slice id; /* First, as the key in the tree. It borrows from below. */
+    struct slice id; /* Must be first: it is the tree's key. Points to @name. */
     struct link link;
     struct progress progress;
-    uint64_t next_seq; /* Of the session, when it did not have the event. */
+    uint64_t next_seq; /* The session's next_seq when the draft's event was last found absent. */
     struct draft_follower *follower;
     struct live_body *body;
-    struct draft_writer writer; /* If it has a task, that is watched, and the id is the watch's. */
+    /* If writer.task_id is set, @watch watches that task and owns the memory of the id. */
+    struct draft_writer writer;
     struct watch watch;
     uint8_t name[];
 };
 
-/* One call of draft_follower_write(). */
+/* The state of one call of draft_follower_write(). */
 struct pass {
     struct draft_follower *follower;
     struct live_body *body;
@@ -51,16 +53,16 @@ struct pass {
     const struct session_row *session;
     struct draft_table *table;
     struct buffer frame;
-    /* Of the draft that the frame is for: */
+    /* The remaining fields describe the draft that @frame was prepared for. */
     struct draft_key key;
     uint64_t change;
-    struct progress next; /* When the client has the frame. */
+    struct progress next; /* The client's progress once it has received @frame. */
     struct draft_writer writer;
     uint8_t id[LIMIT_ID_BYTES];
     uint8_t task_id[LIMIT_ID_BYTES];
 };
 
-/* --- The drafts that the client shows --- */
+/* --- The drafts that the client displays --- */
 
 static int compare_ids(const void *a, const void *b)
 {
@@ -78,7 +80,7 @@ static void on_task_news(struct watch *watch, const struct watch_news *news)
 {
     struct shown_draft *shown = CONTAINER_OF(watch, struct shown_draft, watch);
 
-    if (news->cause == WATCH_CHANGE) { /* The stream itself handles the other causes. */
+    if (news->cause == WATCH_CHANGE) { /* The stream's own watch handles other causes. */
         queue_remove(&shown->link);
         queue_push(&shown->follower->unchecked, &shown->link);
         live_body_resume(shown->body);
@@ -107,7 +109,7 @@ static void watch_writer(const struct pass *pass, struct shown_draft *shown)
     shown->writer.revision = pass->writer.revision;
 }
 
-/* The client was sent the frame that @pass has prepared. */
+/* Record that the frame prepared in @pass was sent to the client. */
 static void remember(const struct pass *pass)
 {
     struct draft_follower *follower = pass->follower;
@@ -147,7 +149,7 @@ void draft_follower_forget(struct draft_follower *follower, struct slice id)
     struct shown_draft *shown = find(follower, id);
 
     if (shown != NULL) {
-        (void)tdelete(shown, &follower->tree, compare_ids); /* It is there. */
+        (void)tdelete(shown, &follower->tree, compare_ids); /* Cannot fail: it was just found. */
         queue_remove(&shown->link);
         free_shown(shown);
     }
@@ -160,7 +162,7 @@ void draft_follower_close(struct draft_follower *follower)
 
 /* --- Frames --- */
 
-/* As many of @parts as fit into a frame, and at least one. */
+/* Returns as many leading @parts as fit into a frame, but at least one. */
 static struct slice cut(struct slice parts)
 {
     const uint8_t *end;
@@ -194,7 +196,7 @@ static void render(struct buffer *frame, struct slice id, uint32_t from, struct 
     buffer_append_string(frame, "]}\n\n");
 }
 
-/* If the client shows the draft, tell it that the draft is over. */
+/* If the client displays the draft @id, send the empty frame that ends it. */
 static void write_end(struct pass *pass, struct slice id)
 {
     if (find(pass->follower, id) != NULL) {
@@ -204,7 +206,8 @@ static void write_end(struct pass *pass, struct slice id)
     }
 }
 
-/* Stops at a draft with news, and prepares its frame. The table is locked, so no record is read. */
+/* Returns true if the client is up to date on @draft. Otherwise prepares the next frame, and
+ * stops the walk. The draft table is locked, so this does not read the state. */
 static bool skip_if_sent(void *data, const struct draft *draft)
 {
     struct pass *pass = data;
@@ -243,8 +246,8 @@ static enum status has_stopped(const struct pass *pass, const struct draft_write
                                        writer->epoch, writer->revision, is_over);
 }
 
-/* Is the prepared draft over? If the client shows it, and neither the log nor the writer has
- * changed, no record is read: the watch reports the end of the attempt. */
+/* Determine whether the prepared draft has ended. No lookup is needed if the client displays it,
+ * no event was appended, and the writer is the same: the watch reports the end of the attempt. */
 static enum status find_end(const struct pass *pass, bool *is_over)
 {
     const struct shown_draft *shown = find(pass->follower, pass->key.id);
@@ -261,7 +264,7 @@ static enum status find_end(const struct pass *pass, bool *is_over)
     return status == STATUS_NOT_FOUND ? has_stopped(pass, &pass->writer, is_over) : status;
 }
 
-/* Send what skip_if_sent() has prepared, unless the draft is over. */
+/* Send the frame that skip_if_sent() has prepared, or end the draft if it is over. */
 static enum status write_prepared(struct pass *pass)
 {
     bool is_over;
@@ -283,7 +286,7 @@ static enum status write_prepared(struct pass *pass)
     return STATUS_OK;
 }
 
-/* End a draft that the client shows, if its writer has stopped or the table no longer has it. */
+/* End a displayed draft if its writer has stopped, or the draft table no longer has it. */
 static enum status check(struct pass *pass, struct shown_draft *shown)
 {
     bool is_over;
@@ -298,7 +301,7 @@ static enum status check(struct pass *pass, struct shown_draft *shown)
     return status;
 }
 
-/* STATUS_END: there is nothing to do. */
+/* Send one changed draft, or check one that may have ended. STATUS_END if no work is left. */
 static enum status step(struct pass *pass)
 {
     struct draft_follower *follower = pass->follower;
@@ -334,7 +337,7 @@ enum status draft_follower_write(struct draft_follower *follower, struct live_bo
     };
     enum status status = STATUS_OK;
 
-    if (follower->object_id != session->object_id) { /* A new session has taken the id. */
+    if (follower->object_id != session->object_id) { /* A new session has reused the id. */
         follower->object_id = session->object_id;
         follower->position = (struct draft_position){.has_missed = true};
     }

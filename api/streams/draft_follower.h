@@ -1,5 +1,5 @@
-/* What an event stream has told its client of the drafts of the session (raft/model/draft_table.h),
- * and the frames with what it has not. On the thread of the stream. */
+/* Writes the "draft" frames of an event stream, and tracks how much of each of the session's drafts
+ * (raft/model/draft_table.h) the client has received. Used only on the stream's thread. */
 #ifndef HOLDFAST_API_DRAFT_FOLLOWER_H
 #define HOLDFAST_API_DRAFT_FOLLOWER_H
 
@@ -9,20 +9,21 @@
 
 struct draft_follower {
     /* Private. */
-    uint64_t object_id; /* Of the session that position is in. */
+    uint64_t object_id; /* Identifies the session that @position refers to. */
     struct draft_position position;
-    void *tree;             /* The drafts that the client shows, by id (tsearch()). Each is ... */
-    struct queue shown;     /* ... in here, ... */
-    struct queue unchecked; /* ... or in here if it may be over. */
+    void *tree;             /* The drafts that the client displays, by id (tsearch()). */
+    struct queue shown;     /* The drafts of @tree that are not in @unchecked. */
+    struct queue unchecked; /* The drafts of @tree that may have ended, and need a check. */
 };
 
 void draft_follower_init(struct draft_follower *follower);
 
-/* The client was sent the event with this @id, which ends its draft. */
+/* Stop tracking the draft @id. Call this after sending the event with that id, which ends the
+ * draft. */
 void draft_follower_forget(struct draft_follower *follower, struct slice id);
 
-/* In the write() of @body: append a frame for each draft that has changed, until the piece is full.
- * All events of @view have been sent; their drafts are left out. */
+/* Append a frame for each changed draft, until the piece is full. Call this from @body's
+ * write(), after all events in @view were sent. The drafts of those events are skipped. */
 MUST_USE enum status draft_follower_write(struct draft_follower *follower, struct live_body *body,
                                           struct view *view, uint64_t namespace_id,
                                           const struct session_row *session);

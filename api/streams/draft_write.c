@@ -35,7 +35,7 @@ enum status draft_write_read(const struct place *place, struct draft_write *writ
     return STATUS_OK;
 }
 
-/* Each part of @array becomes a line. The parser of the body has checked @array. */
+/* Append each element of @array as one line. The body's parser has already validated @array. */
 static void append_lines(struct buffer *lines, struct slice array)
 {
     struct buffer scratch = BUFFER_EMPTY;

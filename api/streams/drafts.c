@@ -1,4 +1,4 @@
-/* POST of parts for one draft. */
+/* The handler of a POST that adds parts to one draft. */
 #include <stdlib.h>
 
 #include "api/access/scope.h"
@@ -87,7 +87,7 @@ static void add_parts(struct request *request, struct view *view, const struct d
     }
 }
 
-/* When the request comes, with @view NULL, and when it may look. */
+/* Called with a NULL @view when the request arrives, and again with a view once it may read. */
 static void post_from(struct request *request, struct view *view)
 {
     struct draft_write wanted;

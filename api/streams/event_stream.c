@@ -1,17 +1,17 @@
-/* The events of a session as they are appended: first those behind the last one that the client
- * has, then each new one. A read confirms at the beginning that this node is up to date; from then
- * on its own state tells.
+/* Streams the events of a session: first those after the client's last event, then each new one as
+ * it is appended. An initial read confirms that this node is up to date; after that, the stream
+ * follows the local state.
  *
- * An event knows the one before it, and no number is used twice. So if the next event does not name
- * the last one that was sent, the log was rewound, trimmed or restored in between: a "rewind" frame
- * says from where on the client has to drop what it has.
+ * Each event stores the number of its predecessor, and numbers are never reused. So if the next
+ * event's predecessor is not the last event sent, the session's log was rewound, trimmed or
+ * restored in between. A "rewind" frame then gives the number after which the client must drop its
+ * events.
  *
- * What can go wrong:
- * - An event of which the client has got a part is removed, or its session is. Then the body ends,
- *   and the client returns without it.
- * - The namespace is deleted or replaced. The body ends without a rewind, as the client may find
- *   the same log in another cluster.
- * - The change log no longer says which tasks have changed. The body ends, too. */
+ * The body ends, so that the client reconnects, in these cases:
+ * - A partly sent event, or its session, is removed. The client discards the incomplete frame.
+ * - The namespace is deleted or replaced. No rewind is sent, because the client may find the same
+ *   log in another cluster.
+ * - The change log no longer has the records that list the changed tasks. */
 #include <stdlib.h>
 
 #include "api/access/scope.h"
@@ -30,23 +30,23 @@
 
 struct event_stream {
     struct live_body body;
-    struct watch watch; /* Its name is the id of the session. */
+    struct watch watch; /* watch_name() returns the session id. */
     uint64_t namespace_id;
-    uint64_t last;      /* The event that the client has got last; 0: it has none. */
-    uint64_t begun;     /* The one of which it has got a part; 0: none. */
-    size_t begun_bytes; /* Of its data. */
-    uint64_t object_id; /* Of its session: another one may get the same id and numbers. */
-    bool has_other_log; /* What the client has is of another log than this one. */
+    uint64_t last;      /* Number of the last event that the client has; 0 if it has none. */
+    uint64_t begun;     /* Number of the partly sent event; 0 if there is none. */
+    size_t begun_bytes; /* Bytes of that event's data sent so far. */
+    uint64_t object_id; /* The session's object id; a later session may reuse its id and numbers. */
+    bool has_other_log; /* The client's events are from a different history: send a full rewind. */
     struct task_follower tasks;
     struct draft_follower drafts;
-    struct buffer user_id; /* Whose session it has to be; empty: anybody's. */
+    struct buffer user_id; /* The user who must own the session; empty if any owner is allowed. */
 };
 
-/* Of one piece. */
+/* The state of the event scan for one piece of the body. */
 struct event_scan {
     struct event_stream *stream;
     bool has_event;
-    bool is_broken; /* The rest of an event is not there any more. */
+    bool is_broken; /* The partly sent event no longer exists. */
 };
 
 /* --- Events --- */
@@ -76,8 +76,8 @@ static void begin_event(struct event_stream *stream, const struct event_row *row
     stream->begun_bytes = 0;
 }
 
-/* Continue with the data of the begun event, of which @rest was not sent yet. It is compact JSON,
- * so it has no line ends. */
+/* Send more data of the partly sent event; @rest is the unsent part. The data is compact JSON,
+ * so it contains no line breaks. */
 static void write_data(struct event_stream *stream, struct slice rest)
 {
     stream->begun_bytes += live_body_write_some(&stream->body, rest);
@@ -96,7 +96,7 @@ static void end_event(struct event_stream *stream, const struct event_row *row)
     draft_follower_forget(&stream->drafts, row->id);
 }
 
-/* False: some of its data is left for the next piece. */
+/* Returns false if some of the event's data is left for the next piece. */
 static bool write_event(struct event_stream *stream, const struct event_row *row)
 {
     if (stream->begun == 0) {
@@ -110,8 +110,9 @@ static bool write_event(struct event_stream *stream, const struct event_row *row
     return true;
 }
 
-/* Checking the whole record for each piece would take quadratic time. take_event() gets it checked
- * again before the frame ends, and clients drop a frame that does not end. */
+/* Reads without verifying the record, which for every piece would take quadratic time. The
+ * record is verified again for take_event() before the frame ends, and clients drop unfinished
+ * frames. */
 static enum status continue_event(struct event_stream *stream, struct view *view,
                                   const struct session_row *session)
 {
@@ -142,8 +143,8 @@ static bool take_event(void *data, const struct event_row *row)
     return !live_body_is_full(&stream->body) && write_event(stream, row);
 }
 
-/* There is no event behind the last one that was sent. Was that one rewound, or a later one trimmed
- * before it was sent? */
+/* Called if no event follows the last one sent. Sends a rewind if that event was rewound, or if
+ * a later one was trimmed before it could be sent. */
 static void compare_end(struct event_scan *scan, const struct session_row *session)
 {
     struct event_stream *stream = scan->stream;
@@ -167,9 +168,10 @@ static bool note_event(void *data, const struct event_row *row)
     return false;
 }
 
-/* What was written and rewound between a backup and its restore is not known here. So from before a
- * restore or an import, only an event that is there tells that the client has the same log up to
- * it. @numbers_above is that of the namespace. */
+/* Determine whether the client's events are from a different history. Writes and rewinds between
+ * a backup and its restore are unknown here. So if the client's @last predates a restore or an
+ * import, its history matches only if that event exists. @numbers_above is the namespace's
+ * value. */
 static enum status compare_origin(struct view *view, const struct session_row *session,
                                   uint64_t numbers_above, uint64_t last, bool *has_other_log)
 {
@@ -214,9 +216,9 @@ static enum status write_events(struct event_stream *stream, struct view *view,
         stream->has_other_log = false;
     }
     if (stream->begun == 0 && stream->last == session->last_seq) {
-        return STATUS_OK; /* As for most frames of a draft. */
+        return STATUS_OK; /* No new events; the usual case when a draft has changed. */
     }
-    do { /* A scan is limited, too. */
+    do { /* view_events() may stop at its own limit before the piece is full. */
         status = view_events(view, session, stream->last, UINT64_MAX, ORDER_ASC, &position,
                              take_event, &scan);
     } while (status == STATUS_OK && position.size > 0 && !live_body_is_full(&stream->body) &&
@@ -253,7 +255,7 @@ static enum status write_news(struct live_body *body, struct view *view)
     if (status == STATUS_OK) {
         status = write_events(stream, view, &session);
     } else if ((status == STATUS_NOT_FOUND || status == STATUS_CLOSED) && stream->begun == 0) {
-        write_rewind(stream, 0); /* It is gone; the client hears that when it returns. */
+        write_rewind(stream, 0); /* The session is gone; the client gets the error on reconnect. */
     }
     if (status == STATUS_OK && !live_body_is_full(body)) {
         status = draft_follower_write(&stream->drafts, body, view, stream->namespace_id, &session);
@@ -290,11 +292,11 @@ static void on_news(struct watch *watch, const struct watch_news *news)
     live_body_resume(&stream->body);
 }
 
-/* --- Beginning --- */
+/* --- Request handling --- */
 
 struct asked {
     struct slice session_id;
-    uint64_t last; /* The event that the client has got last. */
+    uint64_t last; /* Number of the last event that the client has. */
     uint64_t heartbeat_ms;
     bool wants_unfinished;
 };
@@ -374,7 +376,7 @@ static void answer(struct request *request, struct view *view, const struct aske
     live_body_respond(&stream->body, request);
 }
 
-/* When the request comes, with @view NULL, and when it may look. */
+/* Called with a NULL @view when the request arrives, and again with a view once it may read. */
 static void stream_from(struct request *request, struct view *view)
 {
     struct asked asked;

@@ -1,6 +1,7 @@
 /* The handlers of event streams, drafts and the change feed.
  *
- * A handler answers exactly once, at once or later from the same thread (api/http/request.h). */
+ * A handler responds exactly once, immediately or later from the same thread
+ * (api/http/request.h). */
 #ifndef HOLDFAST_API_STREAMS_HANDLERS_H
 #define HOLDFAST_API_STREAMS_HANDLERS_H
 

@@ -4,13 +4,13 @@
 #include "api/thread/reads.h"
 
 #define RIGHTS_MS 15000u
-/* After an end, so many milliseconds later at the earliest and at the latest a client returns. */
+/* The range of the reconnection delay that clients get in the "retry" line. */
 #define RETURN_MS      1000u
 #define RETURN_LAST_MS 5000u
 #define MOST_DIGITS    19u
 
-/* Up to a third less than @most_ms: what thousands of streams do every now and then must not come
- * at the same moment, though they began together. The microsecond is as good as random. */
+/* Returns @most_ms minus a jitter of up to a third, so that the timers of thousands of streams
+ * that began together do not fire together. The clock's microseconds are random enough. */
 static uint64_t spread_ms(unsigned most_ms)
 {
     return most_ms - uv_hrtime() / 1000 % (most_ms / 3);
@@ -18,7 +18,7 @@ static uint64_t spread_ms(unsigned most_ms)
 
 /* --- Frames --- */
 
-/* As much as fits. */
+/* Append as much of @frame as fits into the piece. Returns the number of bytes appended. */
 static size_t write_part(struct live_body *body, struct slice frame)
 {
     size_t room = body->end - body->bytes->size;
@@ -31,8 +31,8 @@ static size_t write_part(struct live_body *body, struct slice frame)
     return size;
 }
 
-/* The escape of the character at the start of @text if some clients take it for a line end, and
- * else NULL. JavaScript's regular expressions and Python's splitlines() do that. */
+/* If @text starts with a character that some clients treat as a line break, return its JSON
+ * escape; otherwise NULL. JavaScript's regular expressions and Python's splitlines() do so. */
 static const char *escape_of(struct slice text, size_t *size)
 {
     static const char *const escapes[][2] = {
@@ -50,8 +50,8 @@ static const char *escape_of(struct slice text, size_t *size)
     return NULL;
 }
 
-/* Returns @frame, or a copy in @copy with such characters escaped. They occur only in JSON strings.
- */
+/* Returns @frame, or a copy in @copy with Unicode line breaks escaped. They occur only inside
+ * JSON strings. */
 static struct slice escape_line_ends(struct slice frame, struct buffer *copy)
 {
     size_t copied = 0;
@@ -95,7 +95,7 @@ size_t live_body_write_some(struct live_body *body, struct slice text)
     size_t room = body->end - body->bytes->size;
     size_t size = text.size < room ? text.size : room;
 
-    /* A character is escaped only if it is whole. It has at most three continuation bytes. */
+    /* Do not split a character, or it could not be escaped. It has up to 3 continuation bytes. */
     for (unsigned i = 0; i < 3 && size < text.size && (text.data[size] & 0xc0) == 0x80; i++) {
         size++;
     }
@@ -108,7 +108,7 @@ size_t live_body_write_some(struct live_body *body, struct slice text)
 
 size_t live_body_wanted_bytes(const struct live_body *body)
 {
-    return body->end - body->bytes->size + 4; /* The rest of a character, and one more. */
+    return body->end - body->bytes->size + 4; /* 3 continuation bytes, and 1 to detect more. */
 }
 
 bool live_body_write_large(struct live_body *body, struct slice frame)
@@ -127,7 +127,7 @@ bool live_body_has_begun(const struct live_body *body)
     return body->begun_bytes > 0;
 }
 
-/* --- The source --- */
+/* --- The body_source implementation --- */
 
 static void await_silence(struct live_body *body)
 {
@@ -143,7 +143,7 @@ static enum status write_news(struct live_body *body)
     enum status status;
 
     if (view == NULL) {
-        return STATUS_IO; /* The store has told why; another node may do better. */
+        return STATUS_IO; /* The store has reported the cause; the client can try another node. */
     }
     status = body->write(body, view);
     reads_view_end(body->thread->reads);
@@ -159,7 +159,7 @@ static enum body_progress read_body(struct body_source *source, size_t size, str
 
     if (body->thread->is_draining || body->is_ended) {
         buffer_close(&rest);
-        return BODY_END; /* A part of a frame counts for nothing. */
+        return BODY_END; /* Clients discard an incomplete frame. */
     }
     body->bytes = bytes;
     body->end = before + size;
@@ -232,23 +232,23 @@ void live_body_end(struct live_body *body)
     live_body_resume(body);
 }
 
-/* --- Beginning --- */
+/* --- Starting the response --- */
 
 static void begin_answer(struct response *response)
 {
     *response = (struct response){
         .status = 200,
         .content_type = "text/event-stream",
-        .is_cacheable = true, /* It says itself that it is not. */
+        .is_cacheable = true, /* Omits the default Cache-Control header; ours is set below. */
         .is_exact = true,
     };
-    /* A proxy is to pass on each frame when it comes. */
+    /* Make proxies forward each frame immediately. */
     response_header(response, "Cache-Control", "no-store, no-transform");
     response_header(response, "X-Accel-Buffering", "no");
 }
 
-/* Thousands of clients should not return at the same time. The microsecond at which each came is as
- * good as random. */
+/* Randomize the reconnection delay, so that thousands of clients do not reconnect at once. The
+ * clock's microseconds are random enough. */
 static void append_return_time(struct buffer *text)
 {
     buffer_append_format(text, "retry: %u\n",

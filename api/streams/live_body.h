@@ -1,15 +1,15 @@
-/* A body of text/event-stream: frames that come when there is news, in pieces. It is what event
- * streams and the change feed share.
+/* A text/event-stream response body, shared by event streams and the change feed. The connection
+ * reads it in pieces of limited size, and the owner fills each piece with frames.
  *
- * Browsers give up on any status but 200. So if nobody confirms that this node is up to date, the
- * answer is an empty body; and when the server stops, the body ends. The client then returns, after
- * a time that differs from one to the next, and says which frame it has got last. The body also
- * ends within 15 s once the client has lost the right to it.
+ * Browsers stop reconnecting on any status but 200. So if this node cannot confirm that it is up to
+ * date, it sends an empty body, and at shutdown it ends the body. The client then reconnects after
+ * a randomized delay, with the id of its last frame. The body also ends within 15 s after the
+ * client loses its access rights.
  *
- * Some libraries call their handler at every empty line, so one comes only after data. Comments and
- * the "retry" line become part of the next frame.
+ * Some client libraries call their handler at every empty line, so an empty line is sent only after
+ * data. Comments and the "retry" line become part of the next frame.
  *
- * On the thread of the request. */
+ * Used only on the request's thread. */
 #ifndef HOLDFAST_API_LIVE_BODY_H
 #define HOLDFAST_API_LIVE_BODY_H
 
@@ -20,67 +20,70 @@
 #define LIVE_BODY_LEAST_HEARTBEAT_MS 1000u
 #define LIVE_BODY_MOST_HEARTBEAT_MS  15000u /* Also the default. */
 
-/* Embedded in what is followed, zeroed at first. */
+/* Embedded in its owner, an event stream or a change feed. Must be zero-initialized. */
 struct live_body {
     /* Set by the owner. */
-    /* Write what is new in @view, until the piece is full. Any status but STATUS_OK ends the body.
-     */
+    /* Write frames for the changes in @view until the piece is full. Any status but STATUS_OK
+     * ends the body. */
     enum status (*write)(struct live_body *body, struct view *view);
     /* Release the owner's memory. */
     void (*close)(struct live_body *body);
-    /* The longest silence that the client has asked for, or 0. The first line confirms it, so that
-     * the client can tell a dead connection from a proxy that dropped its parameter. */
+    /* The heartbeat interval that the client requested, or 0. The body's first line echoes it,
+     * so that the client can distinguish a dead connection from a proxy that dropped the
+     * parameter. */
     unsigned heartbeat_ms;
-    /* In write(): nothing was sent for a while, so a frame would be welcome. Without one, a comment
-     * shows that the connection lives. */
+    /* Read by write(): a heartbeat is due. If write() sends no frame, a comment line is sent
+     * instead to show that the connection is alive. */
     bool is_quiet;
-    /* Set by write(): there is more, though the piece is not full. */
+    /* Set by write() to be called again, although the piece is not full. */
     bool has_more;
     /* Private. */
     struct body_source source;
     struct api_thread *thread;
     struct deadline alive;
-    struct deadline look; /* At the rights, again. */
+    struct deadline look; /* Timer for the next check of the client's rights. */
     struct access_grant grant;
     bool is_ended;
-    struct buffer rest;   /* Of a frame that did not fit. */
-    size_t begun_bytes;   /* Of a frame that is rendered again. */
-    struct buffer *bytes; /* The piece that is written now, ... */
-    size_t end;           /* ... and its size when it is full. */
+    struct buffer rest;   /* Bytes that did not fit into the last piece. */
+    size_t begun_bytes;   /* Bytes of the live_body_write_large() frame sent so far. */
+    struct buffer *bytes; /* The buffer that receives the current piece. */
+    size_t end;           /* The size of @bytes at which the piece is full. */
     bool is_full;
 };
 
-/* In write(): is there no room for another frame? */
+/* True if the current piece has no room for another frame. Call only from write(). */
 static inline bool live_body_is_full(const struct live_body *body)
 {
     return body->is_full;
 }
 
-/* In write(): append a small frame or part of one, which is kept as far as it does not fit. */
+/* Append a small frame, or part of a frame. Bytes that do not fit are buffered for the next
+ * piece. Call only from write(). */
 void live_body_write(struct live_body *body, struct slice frame);
 
-/* In write(): append as much of @text, which is UTF-8, as fills the piece. Returns how many of its
- * bytes were taken. The time does not depend on how many are left. */
+/* Append as much of the UTF-8 @text as fills the piece, and return the number of bytes consumed.
+ * The cost does not depend on the size of the remainder. Call only from write(). */
 size_t live_body_write_some(struct live_body *body, struct slice text);
 
-/* In write(): live_body_write_some() looks at no more than this many bytes of its text. */
+/* The most bytes of its text that live_body_write_some() would read now. Call only from write(). */
 size_t live_body_wanted_bytes(const struct live_body *body);
 
-/* In write(): append a frame of any size. False if it did not fit: the next frame that is written
- * has to be the same one again, or live_body_has_begun() tells that it cannot be. */
+/* Append a frame of any size; call only from write(). Returns false if only part of it fit. The
+ * next write() must then pass the same frame again, or end the body if it cannot.
+ * live_body_has_begun() is true while such a frame is incomplete. */
 bool live_body_write_large(struct live_body *body, struct slice frame);
 bool live_body_has_begun(const struct live_body *body);
 
-/* There is news: write() is called soon. Not from within write(). */
+/* Schedule a call of write(), because there is new data. Must not be called from write(). */
 void live_body_resume(struct live_body *body);
 
-/* End the body soon, so that the client reconnects. Not from within write(). */
+/* End the body soon, so that the client reconnects. Must not be called from write(). */
 void live_body_end(struct live_body *body);
 
-/* Answer @request with the body. */
+/* Respond to @request with status 200, and start streaming @body. */
 void live_body_respond(struct live_body *body, struct request *request);
 
-/* For request.on_unconfirmed. */
+/* Respond with an empty stream, so that the client reconnects later. For request.on_unconfirmed. */
 void live_body_respond_later(struct request *request);
 
 /* The query parameter that polyfills of EventSource send instead of the header Last-Event-ID. */

@@ -6,12 +6,13 @@
 #include "storage/tasks/look.h"
 #include "storage/tasks/task.h"
 
-/* Of the ids that are kept. Further ones are read from the change log again, which is slower. */
+/* Maximum size of the buffered ids. Further ids are reread from the change log, which is slower. */
 #define MOST_IDS_BYTES 4096u
-/* Records, changes and tasks that one piece looks at, so that others are served in between. */
+/* Maximum records, changes and tasks scanned per piece of the body, so that other clients are
+ * served in between. */
 #define MOST_STEPS 2000u
 
-/* One call of task_follower_write(). */
+/* The state of one call of task_follower_write(). */
 struct pass {
     struct task_follower *follower;
     struct live_body *body;
@@ -60,7 +61,7 @@ static void write_row(const struct pass *pass, const struct task_row *row)
     buffer_close(&frame);
 }
 
-/* --- The first tasks --- */
+/* --- The initial tasks --- */
 
 static bool take_unfinished(void *data, const struct task_row *row)
 {
@@ -100,7 +101,8 @@ static enum status write_newest(struct pass *pass)
     return status;
 }
 
-/* The list is read in several views. A task that changes in between is noted, and follows later. */
+/* Send the initial tasks. This may take several calls, each with its own view; a task that
+ * changes in between is noted and sent afterwards. */
 static enum status write_first(struct pass *pass)
 {
     const struct task_filter filter = {.session_id = pass->session->id, .order = ORDER_ASC};
@@ -150,7 +152,7 @@ static enum status write_kept(struct pass *pass)
     return status;
 }
 
-/* Continue with the first revision that is left. */
+/* Send the changed tasks of revision follower->first, continuing at follower->offset. */
 static enum status write_from_log(struct pass *pass)
 {
     struct task_follower *follower = pass->follower;

@@ -1,32 +1,35 @@
-/* The "task" frames of an event stream: first the newest task of the session, then each one that
- * changes. If the client asks for it, all unfinished tasks come before these, oldest first. Its
- * memory is limited, however many tasks there are or change. On the thread of the stream. */
+/* Writes the "task" frames of an event stream: first the session's newest task, then each task that
+ * changes. On request, all unfinished tasks are sent before these, oldest first. Memory use is
+ * bounded, however many tasks exist or change. Used only on the stream's thread. */
 #ifndef HOLDFAST_API_TASK_FOLLOWER_H
 #define HOLDFAST_API_TASK_FOLLOWER_H
 
 #include "api/streams/live_body.h"
 #include "storage/state/view.h"
 
-struct task_follower { /* Zeroed at first. */
+struct task_follower { /* Must be zero-initialized. */
     /* Set by the owner. */
     bool wants_unfinished;
     /* Private. */
-    bool has_begun;        /* The first tasks were sent. */
-    struct buffer cursor;  /* Until then: the position in the list of the session's tasks. */
-    struct buffer ids;     /* Of tasks that have changed: the size of each id, and the id. */
-    uint64_t ids_revision; /* The revision of the last ids, ... */
-    size_t ids_start;      /* ... and where they begin. */
-    /* The changes that did not fit into ids are in these revisions of the change log. */
-    uint64_t first; /* 0: there are none. */
+    bool has_begun;        /* The initial tasks were sent. */
+    struct buffer cursor;  /* Until @has_begun: the position in the list of the session's tasks. */
+    struct buffer ids;     /* Ids of changed tasks to send, each preceded by a length byte. */
+    uint64_t ids_revision; /* The revision of the most recently noted change. */
+    size_t ids_start;      /* The offset in @ids of that revision's first id. */
+    /* Changes that did not fit into @ids are reread from the change log, revisions @first to
+     * @last. */
+    uint64_t first; /* 0 if there are no such changes. */
     uint64_t last;
-    size_t offset; /* In the changes of the first one: those before it were sent. */
+    size_t offset; /* Bytes of revision @first's changes that were already processed. */
 };
 
-/* The task @id of the session has changed. All changes of a revision come before the next write. */
+/* Record that the session's task @id has changed. All changes of one revision must be noted
+ * before the next task_follower_write(). */
 void task_follower_note(struct task_follower *follower, uint64_t revision, struct slice id);
 
-/* In the write() of @body: append frames until the piece is full. STATUS_END: the change log no
- * longer has changes that the client is still owed. @user_id: of scope_remember_user(). */
+/* Append frames until the piece is full; call from @body's write(). Returns STATUS_END if the
+ * change log has dropped changes that were not sent yet. @user_id comes from
+ * scope_remember_user(). */
 MUST_USE enum status task_follower_write(struct task_follower *follower, struct live_body *body,
                                          struct view *view, uint64_t namespace_id,
                                          const struct session_row *session, struct slice user_id);
