@@ -1,8 +1,8 @@
-/* For each client, the table has the time at which all that it has sent would be paid for, if it
- * had sent at the rate that it may. A client whose time is more than a second ahead has to wait.
+/* For each client, the table stores the time at which its requests so far would end if they were
+ * spaced at the allowed rate. A request that would move it over a second into the future is
+ * refused.
  *
- * Two clients may fall on one place, and then share a rate. With a thousand clients that happens to
- * one in 65. */
+ * Clients that hash to the same slot share one limit. With 1000 clients, this affects one in 65. */
 #include "api/thread/client_rates.h"
 
 #include <stdatomic.h>
@@ -20,8 +20,8 @@
 #define MS_NS     1000000ull
 
 struct client_rates {
-    uint64_t cost_ns; /* Of one request. */
-    uint64_t seed;    /* Nobody can choose an address that falls on another's place. */
+    uint64_t cost_ns; /* The time that one request adds to its client's slot. */
+    uint64_t seed;    /* Random, so that a client cannot force a collision with another. */
     atomic_uint_least64_t paid_ns[PLACES];
 };
 

@@ -1,7 +1,7 @@
-/* How many requests one client may send to this node in a second: --client-rate. A client is a
- * token, or without one, an IP address. So one of them cannot take the node's time from all others.
+/* Limits the requests per second that one client may send to this node (--client-rate), so that no
+ * client can starve the others. A client is identified by its token, or else by its IP address.
  *
- * Each may send what a second allows at once. Any thread. */
+ * A client may send one second's allowance in a burst. Thread-safe. */
 #ifndef HOLDFAST_API_CLIENT_RATES_H
 #define HOLDFAST_API_CLIENT_RATES_H
 
@@ -13,14 +13,15 @@
 struct client_rates;
 struct request;
 
-/* NULL if there is no limit, 0. */
+/* Returns NULL if @per_second is 0, which means no limit. */
 struct client_rates *client_rates_new(uint64_t per_second);
 void client_rates_free(struct client_rates *rates); /* Accepts NULL. */
 
-/* One more request of @client at @now_ns: gives 0 if it may, or in how many milliseconds. */
+/* Count a request of @client at @now_ns and return 0. If the client is over its limit, count
+ * nothing and return the milliseconds until it may retry. */
 uint64_t client_rates_admit(struct client_rates *rates, struct slice client, uint64_t now_ns);
 
-/* False: the request will be answered with 429. */
+/* Returns false if @request exceeds the limit; a 429 response is then already scheduled. */
 bool client_rates_allow(struct request *request);
 
 #endif

@@ -49,7 +49,7 @@ static void append_archive(struct buffer *text, unsigned *n, struct node *node, 
     }
 }
 
-/* @text may quote another system. */
+/* Like append(), but repairs invalid UTF-8, because @warning may quote another system. */
 static void append_foreign(struct buffer *text, unsigned *n, const char *warning)
 {
     struct buffer repaired = BUFFER_EMPTY;
@@ -72,7 +72,7 @@ static void append_jobs(struct buffer *text, unsigned *n, const struct api_threa
     }
     if (status.error[0] != '\0') {
         (void)snprintf(detail, sizeof detail, "node %.64s cannot write the mirror: %s",
-                       thread->name, status.error); /* It fits. */
+                       thread->name, status.error); /* Cannot be truncated. */
         append_foreign(text, n, codes ? "mirror-failing" : detail);
     }
     for (unsigned i = 0; i < JOB_WARNINGS; i++) {

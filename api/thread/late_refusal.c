@@ -6,8 +6,8 @@
 #include "api/thread/context.h"
 #include "base/core/memory.h"
 
-/* A refusal comes so late. Who floods waits for his answers, at least on each of his
- * connections, and takes less time from others. */
+/* The delay of a refusal. It stalls the connection on which a flooding client sent the request,
+ * which leaves more time for other clients. */
 #define REFUSAL_MS 100
 
 struct refused {

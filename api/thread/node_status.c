@@ -1,6 +1,6 @@
 #include "api/thread/node_status.h"
 
-/* The node's status is that old at most anyway. */
+/* How long the copy is cached. The node's own status may be this stale anyway. */
 #define REFRESH_MS 100
 
 #define STARTING (NODE_CAUSE_FORMING | NODE_CAUSE_JOINING | NODE_CAUSE_BEHIND)
@@ -11,7 +11,8 @@ const struct node_status *api_node_status(struct api_thread *thread)
 
     if (now_ms >= thread->status_expires_ms) {
         node_status(thread->node, &thread->status);
-        /* A client that was just told that the node is ready must not meet an earlier status. */
+        /* Do not cache during startup: a client that has just seen the node ready must not be
+         * served with an older status. */
         thread->status_expires_ms =
             (thread->status.causes & STARTING) != 0 ? 0 : now_ms + REFRESH_MS;
     }

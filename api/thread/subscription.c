@@ -1,15 +1,15 @@
-/* 1. subscription_wait() queues the subscriber, and asks the applier for a message at the next
- *    revision, unless one is due already.
- * 2. on_revision(): all that were waiting are ready.
- * 3. call_some() calls the first of them; on_next_turn() does so again, in the loop's next turn.
+/* 1. subscription_wait() queues the subscriber, and requests a message from the applier for the
+ *    next revision, unless one is already pending.
+ * 2. on_revision() moves all waiting subscribers to the ready queue.
+ * 3. call_some() calls up to MAX_CALLED of them. on_next_turn() continues in the next iteration.
  *
- * A subscriber that waits again queues behind those that are ready, so each gets its turn. */
+ * A subscriber that waits again is queued after the ready ones, so none starves. */
 #include "api/thread/subscription.h"
 
 #include "base/core/check.h"
 
-/* Subscribers called per turn. Each reads the state and writes to a client, which takes about a
- * millisecond for all. */
+/* Subscribers called per loop iteration. Each reads the state and writes to a client; together
+ * they take about a millisecond. */
 #define MAX_CALLED 64
 
 static void post_next_turn(struct subscription *subscription)
@@ -64,8 +64,8 @@ void subscription_init(struct subscription *subscription, struct applier *applie
     queue_init(&subscription->ready);
 }
 
-/* Ask for a message when a revision after @visible is there. If one was asked for before, it was
- * for the same revision, or for an earlier one and is on its way. */
+/* Request a message for the first revision after @visible. A pending request suffices: it is
+ * either for the same revision, or for an earlier one whose message is already on its way. */
 static void ask(struct subscription *subscription, uint64_t visible)
 {
     if (subscription->is_asked) {
@@ -123,7 +123,7 @@ void subscription_close(struct subscription *subscription)
     CHECK(queue_is_empty(&subscription->waiting));
     CHECK(queue_is_empty(&subscription->ready));
     if (subscription->is_asked) {
-        /* If this is too late, the message is in the mailbox by now, as the header says. */
+        /* If it is too late to cancel, the message is in the mailbox; see subscription.h. */
         (void)applier_wait_cancel(subscription->applier, &subscription->revision);
     }
 }

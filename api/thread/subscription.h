@@ -1,23 +1,23 @@
 /* Waiting for the state to change: one subscription per api thread, with any number of subscribers
  * (watches.h, polls.h).
  *
- * The apply thread posts one message to the thread when a newer revision is visible, however many
- * subscribers wait, and no other one before that was delivered. Subscribers are called in the order
- * in which they began to wait, a limited number per turn of the loop, so that other requests are
- * served in between.
+ * When a newer revision becomes visible, the apply thread posts a single message to the api thread,
+ * however many subscribers wait. At most one such message is pending. Subscribers are called in the
+ * order in which they began to wait, a limited number per loop iteration, so that other requests
+ * are served in between.
  *
- * On the thread of the loop. */
+ * Only the owning api thread may call these functions. */
 #ifndef HOLDFAST_API_SUBSCRIPTION_H
 #define HOLDFAST_API_SUBSCRIPTION_H
 
 #include "base/os/mailbox.h"
 #include "storage/machine/applier.h"
 
-/* Embedded in what waits, zeroed at first. */
+/* Embedded in the object that waits. Must be zero-initialized. */
 struct subscriber {
-    /* Set by the owner: read the state again, and wait again if nothing in it is new to you. Runs
-     * from the loop; also when the server stops (api_thread.is_draining). It may cancel any
-     * subscriber. */
+    /* The owner's callback. It should reread the state, and wait again if nothing relevant has
+     * changed. Called from the event loop, also at shutdown (api_thread.is_draining). It may cancel
+     * any subscriber. */
     void (*on_change)(struct subscriber *subscriber);
     /* Private. */
     struct link link;
@@ -30,32 +30,33 @@ struct subscription {
     struct mailbox *home;
     struct queue waiting;            /* Subscribers that have seen the newest revision. */
     struct queue ready;              /* Subscribers to be called. */
-    struct visibility_wait revision; /* For the next revision. */
-    struct message next_turn;        /* For those that are left in ready after a turn. */
-    bool is_asked;                   /* The applier or the mailbox holds revision. */
-    bool is_posted;                  /* The mailbox holds next_turn. */
+    struct visibility_wait revision; /* The applier posts this at the next revision. */
+    struct message next_turn;        /* Posted to call the rest of @ready in the next iteration. */
+    bool is_asked;                   /* @revision is pending in the applier or the mailbox. */
+    bool is_posted;                  /* @next_turn is pending in the mailbox. */
 };
 
 void subscription_init(struct subscription *subscription, struct applier *applier,
                        struct mailbox *home);
 
-/* Call on_change(), once, when a revision above @seen is visible. @seen is the revision of the view
- * that the subscriber has read; if that is ahead of this node, it is called at each revision.
- * @subscriber is not waiting. */
+/* Call on_change() once, when a revision above @seen is visible. @seen is the last revision that
+ * the subscriber has read. If @seen is ahead of this node, the call comes at the node's next
+ * revision. @subscriber must not be waiting already. */
 void subscription_wait(struct subscription *subscription, struct subscriber *subscriber,
                        uint64_t seen);
 
-/* Call on_change(), once, without waiting for a revision. Does nothing if it is waiting already. */
+/* Schedule one call of on_change() without waiting for a revision. Does nothing if @subscriber
+ * is already waiting. */
 void subscription_call_soon(struct subscription *subscription, struct subscriber *subscriber);
 
-/* Does nothing if it is not waiting. on_change() does not run after this. */
+/* Cancel the pending call of on_change(). Does nothing if @subscriber is not waiting. */
 void subscriber_cancel(struct subscriber *subscriber);
 
-/* Call all subscribers that wait now. */
+/* Schedule on_change() for all waiting subscribers, without waiting for a revision. */
 void subscription_wake_all(struct subscription *subscription);
 
-/* No subscriber may be waiting. The mailbox can still hold messages of the subscription, so it has
- * to be closed before the memory is released. */
+/* Requires that no subscriber is waiting. The mailbox may still hold messages embedded in
+ * @subscription, so close the mailbox before freeing @subscription. */
 void subscription_close(struct subscription *subscription);
 
 #endif

@@ -1,12 +1,12 @@
-/* Watches with the same kind, namespace and name are a group, and the groups are in a tree.
+/* Watches with the same kind, namespace and name form a group. The groups are in a search tree.
  *
- * 1. on_revision() reads the new records of the change log, a limited number per turn of the loop.
- * 2. For each change it looks up the groups that fit, and calls their watches.
+ * 1. on_revision() reads the new records of the change log, a limited number per loop iteration.
+ * 2. For each change, it looks up the matching groups and calls their watches.
  *
- * on_drafts() does the same for drafts, and on_look() notices when the node is stalled.
+ * on_drafts() does the same for drafts, and on_look() detects a stalled node.
  *
- * What can go wrong: the state cannot be read, or the change log no longer has the next revision.
- * Then all watches get WATCH_LOST. */
+ * If the state cannot be read, or the change log no longer has the next revision, all watches get
+ * WATCH_LOST. */
 #include "api/thread/watches.h"
 
 #include <search.h>
@@ -20,10 +20,10 @@
 #include "base/os/watchdog.h"
 #include "storage/tasks/look.h"
 
-#define MOST_STEPS   2000u /* Revisions and changes, after which a turn of the loop ends. */
-#define PREFIX_BYTES 255u  /* Longer prefixes are grouped by their beginning. */
-#define NO_LEADER_MS 5000u /* Then the node counts as stalled. */
-#define LOOK_MS      250u  /* Between two looks at the status of the node. */
+#define MOST_STEPS   2000u /* on_revision() yields after this many revisions and changes. */
+#define PREFIX_BYTES 255u  /* Longer prefixes are truncated to this size. */
+#define NO_LEADER_MS 5000u /* After this long without a leader, the node counts as stalled. */
+#define LOOK_MS      250u  /* Interval between checks of the node's status. */
 
 struct group_key {
     enum watch_kind kind;
@@ -32,7 +32,7 @@ struct group_key {
 };
 
 struct watch_group {
-    struct group_key key; /* First, as the key in the tree. It borrows from below. */
+    struct group_key key; /* Must be first: it is the tree's key. key.name points to @name. */
     struct link link;
     struct queue watches;
     uint8_t name[];
@@ -42,14 +42,15 @@ struct watches {
     struct api_thread *thread;
     struct subscriber subscriber;
     struct draft_listener drafts;
-    struct deadline look; /* Armed while there are groups. */
+    struct deadline look; /* Timer for on_look(); armed while there are groups. */
     uint64_t seen;        /* The revision up to which changes were reported. */
-    void *tree;           /* Of all groups (tsearch()); NULL: there are none. */
+    void *tree;           /* The tsearch() tree of all groups; NULL if there are none. */
     struct queue groups[WATCH_KINDS];
-    unsigned n_prefixes[PREFIX_BYTES + 1]; /* Groups of WATCH_PREFIX, by the size of their name. */
-    /* Empty revisions since the last look: the first is reported at once, the others then. */
+    unsigned n_prefixes[PREFIX_BYTES + 1]; /* Number of WATCH_PREFIX groups per prefix length. */
+    /* Empty change records since the last on_look(). The first is reported immediately, and the
+     * others together by the next on_look(). */
     unsigned n_empty;
-    struct buffer resource; /* Of the change that is being reported. */
+    struct buffer resource; /* The path of the change that is being reported. */
 };
 
 /* --- Groups --- */
@@ -99,7 +100,7 @@ static void remove_group(struct watches *watches, struct watch_group *group)
         watches->n_prefixes[group->key.name.size]--;
     }
     queue_remove(&group->link);
-    (void)tdelete(group, &watches->tree, compare_keys); /* It is there. */
+    (void)tdelete(group, &watches->tree, compare_keys); /* Cannot fail: the group is in the tree. */
     free(group);
 }
 
@@ -164,7 +165,7 @@ void watch_append_resource(struct buffer *text, const struct change *change)
     struct slice name = change->name;
 
     buffer_append_string(text, bases[change->resource]);
-    if (change->resource == RESOURCE_INSTANCE) { /* AGENT/INSTANCE */
+    if (change->resource == RESOURCE_INSTANCE) { /* The name is AGENT/INSTANCE. */
         buffer_append_slice(text, change->agent_id);
         buffer_append_string(text, "/instances/");
         name = slice_from(name, change->agent_id.size + 1);
@@ -207,7 +208,8 @@ static enum status tell_of_change(struct watches *watches, struct view *view, ui
     struct watch_news news = {.cause = WATCH_CHANGE, .revision = revision, .change = change};
 
     if (change->resource == RESOURCE_NAMESPACE) {
-        if (change->action == CHANGE_DELETE) { /* The change does not have the namespace's id. */
+        /* The change lacks the id of the deleted namespace, so notify all watches. */
+        if (change->action == CHANGE_DELETE) {
             tell_all(watches, WATCH_OTHER);
         }
         return STATUS_OK;
@@ -233,8 +235,9 @@ static enum status tell_of_next_revision(struct watches *watches, struct view *v
     struct change change;
     enum status status = change_read(view->txn, watches->seen + 1, &set);
 
-    /* The record of a changed token or issuer is empty. A waiting request may have lost its right.
-     * Streams and feeds check theirs by a timer. Any client can write empty records, too. */
+    /* A change to a token or issuer writes an empty record, and may revoke the rights of a
+     * waiting request. (Streams and feeds recheck theirs on a timer.) Any client can also cause
+     * empty records, so these notifications are throttled. */
     if (status == STATUS_OK && set.n_changes == 0 && watches->n_empty++ == 0) {
         tell_kind(watches, WATCH_TASK, WATCH_OTHER);
     }
@@ -313,7 +316,7 @@ static void on_look(struct deadline *deadline)
     deadlines_arm(&watches->thread->deadlines, deadline, LOOK_MS);
 }
 
-/* --- Life --- */
+/* --- Lifecycle --- */
 
 struct watches *watches_new(struct api_thread *thread)
 {
@@ -340,7 +343,7 @@ void watches_free(struct watches *watches)
 {
     CHECK(watches->tree == NULL);
     watches_detach(watches);
-    mailbox_drain(&watches->thread->mailbox); /* The table may have posted a message before. */
+    mailbox_drain(&watches->thread->mailbox); /* The draft table may have posted a message. */
     buffer_close(&watches->resource);
     free(watches);
 }
