@@ -28,7 +28,7 @@ static enum status take_status(const struct place *place, struct bulk_operation 
     return place_refuse(place, "status", "status must be succeeded, failed or cancelled");
 }
 
-/* Null and "" select the tasks without a type, which the summary shows as null. */
+/* Both null and "" select the tasks without a type, which the agent's summary shows as null. */
 static enum status take_type(const struct place *place, struct bulk_operation *bulk)
 {
     const char *name = bulk->action == BULK_CANCEL ? "type" : "error_type";
@@ -75,7 +75,7 @@ static enum status take_cursor(const struct place *place, struct bulk_operation 
                               "cursor must be the next_cursor from a response to the same request");
 }
 
-/* @operation has its action, and its status unless the body gives it. */
+/* The caller has set operation->bulk.action, and also its status except for a purge. */
 static enum status take_request(struct input *input, const char *const *names,
                                 struct operation *operation)
 {
@@ -103,8 +103,9 @@ static enum status take_request(struct input *input, const char *const *names,
     return status == STATUS_OK ? take_cursor(&place, bulk) : status;
 }
 
-/* Released programs may send any body with a retry, and it is ignored. A body that has the name of
- * a field is read, so that a mistake in its syntax is refused and does not retry all tasks. */
+/* True if @body contains the name of a retry filter field. Other bodies are ignored, because
+ * released clients may send any body with a retry. The test is a substring search, so that
+ * malformed JSON is rejected instead of retrying all tasks. */
 static bool names_a_field(struct slice body)
 {
     for (const char *const *name = retry_names; *name != NULL && body.size > 0; name++) {

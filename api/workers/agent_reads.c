@@ -10,7 +10,7 @@
 #include "api/workers/worker_fields.h"
 #include "base/text/grammar.h"
 
-/* False: the namespace does not exist, and the request is answered. */
+/* Look up the namespace and fill @scene. On failure, responds with an error and returns false. */
 static bool open_scene(struct request *request, struct view *view, struct render_scene *scene)
 {
     struct namespace_row ns;
@@ -22,7 +22,8 @@ static bool open_scene(struct request *request, struct view *view, struct render
     return true;
 }
 
-/* Answer with @response, which is taken, or with what @status says. */
+/* Send @response if @status is STATUS_OK, and otherwise the error for @status. Consumes
+ * @response. */
 static void respond(struct request *request, struct view *view, enum status status,
                     struct response *response)
 {
@@ -35,7 +36,7 @@ static void respond(struct request *request, struct view *view, enum status stat
     request_respond(request, response);
 }
 
-/* --- One --- */
+/* --- A single agent or instance --- */
 
 static void look_up_agent(struct request *request, struct view *view)
 {
@@ -135,7 +136,7 @@ struct agent_list {
     struct page_query query;
     struct page page;
     struct render_scene scene;
-    enum status status; /* Of the last row. */
+    enum status status; /* The result of rendering the last row. */
 };
 
 static enum status read_list(struct input *input, void *data)
@@ -221,7 +222,7 @@ void instances_list(struct request *request)
 
 /* --- The agents of all namespaces --- */
 
-/* Without metadata, which belongs to the namespace: the right monitor may not read that. */
+/* Omits the agent's metadata: it is namespace data, which the "monitor" right may not read. */
 static enum status render_ranked(struct request *request, struct view *view,
                                  const struct namespace_row *ns, const struct ranked *place,
                                  struct buffer *text)

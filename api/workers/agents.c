@@ -1,4 +1,4 @@
-/* Changing agents and their instances. How an instance asks for work is polls.c's. */
+/* Handlers that change agents and their instances. Polling for tasks is in poll_requests.c. */
 #include "api/dispatch/write.h"
 #include "api/input/params.h"
 #include "api/workers/handlers.h"

@@ -1,4 +1,4 @@
-/* Who owns a session: an instance claims it, and gives it back. */
+/* Session ownership: the handlers with which an instance claims a session and releases it. */
 #include "api/dispatch/write.h"
 #include "api/input/params.h"
 #include "api/workers/handlers.h"

@@ -1,7 +1,7 @@
 /* The handlers of agents, polls, tasks and schedules.
  *
- * A handler answers exactly once, at once or later from the same thread (api/http/request.h).
- * The functions that end in _operation are an operation_from_input (api/dispatch/write.h). */
+ * A handler responds exactly once, immediately or later from the same thread (api/http/request.h).
+ * Functions named *_operation are operation_from_input callbacks (api/dispatch/write.h). */
 #ifndef HOLDFAST_API_WORKERS_HANDLERS_H
 #define HOLDFAST_API_WORKERS_HANDLERS_H
 

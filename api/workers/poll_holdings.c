@@ -11,7 +11,7 @@
 #include "storage/tasks/task.h"
 
 struct holding {
-    struct watch watch; /* Its name is the id of the task. */
+    struct watch watch; /* watch_name() returns the task id. */
     struct poll_holdings *all;
     uint64_t epoch;
     bool has_news;
@@ -21,7 +21,7 @@ struct poll_holdings {
     struct request *request;
     handler_cb on_stop;
     uint64_t namespace_id;
-    struct subscriber subscriber; /* After news: for its turn to look. */
+    struct subscriber subscriber; /* Schedules on_turn() after a watch has fired. */
     uint32_t n_tasks;
     struct holding tasks[];
 };
@@ -37,8 +37,9 @@ static void on_news(struct watch *watch, const struct watch_news *news)
     }
 }
 
-/* Which instance has the task does not matter: two that name the same epoch would wake each other
- * for ever. */
+/* True if the held attempt is still current and not cancelled. The task's instance is
+ * deliberately ignored: otherwise two instances that report the same epoch would wake each other
+ * forever. */
 static bool is_current(struct view *view, const struct holding *holding)
 {
     struct task_row row;
@@ -75,7 +76,7 @@ static void on_turn(struct subscriber *subscriber)
     bool must_stop;
 
     if (view == NULL) {
-        return; /* All polls are answered then. */
+        return; /* In these cases, on_change() in polls.c ends all waiting polls. */
     }
     must_stop = !are_current(view, holdings);
     reads_view_end(thread->reads);
@@ -110,7 +111,8 @@ struct poll_holdings *poll_holdings_begin(struct request *request,
         holding->epoch = poll->held[i].epoch;
         watch_begin(request->thread->watches, &holding->watch, view, WATCH_TASK, namespace_id,
                     poll->held[i].id);
-        if (!is_current(view, holding)) { /* Since the poll went through the log. */
+        /* The task may have changed since the poll's log entry was executed. */
+        if (!is_current(view, holding)) {
             on_news(&holding->watch, &(struct watch_news){.cause = WATCH_OTHER});
         }
     }

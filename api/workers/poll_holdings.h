@@ -1,5 +1,5 @@
-/* The tasks that a waiting poll holds. Each is watched, so that the poll is answered as soon as its
- * worker has to stop one of them. On the thread of the loop. */
+/* Watches the tasks that the worker of a waiting poll holds, so that the poll returns as soon as
+ * the worker has to stop one of them. Used only on the request's api thread. */
 #ifndef HOLDFAST_API_POLL_HOLDINGS_H
 #define HOLDFAST_API_POLL_HOLDINGS_H
 
@@ -9,9 +9,9 @@
 
 struct poll_holdings;
 
-/* Watch what @poll of @request holds and does not complete; the ids are copied. If the attempt of
- * one is over in @view or later, or is being cancelled, @on_stop is called from the loop. It has to
- * end the holdings. NULL: the poll holds nothing. */
+/* Watch the tasks that @poll holds, except those that it completes; their ids are copied. If a
+ * task's attempt has ended or is being cancelled, in @view or later, @on_stop is called from the
+ * event loop and must call poll_holdings_end(). Returns NULL if @poll holds no tasks. */
 struct poll_holdings *poll_holdings_begin(struct request *request,
                                           const struct poll_operation *poll, struct view *view,
                                           uint64_t namespace_id, handler_cb on_stop);

@@ -1,10 +1,12 @@
-/* A poll:
+/* The handling of a poll request:
  *
- * 1. It renews the lease (raft/protocols/timekeeper.h), and a linearizable read looks what it would
- * bring; unless this node sees a task for it at once, or it completes some.
- * 2. If that is something, the poll goes through the log, which gives each task to one instance.
- * 3. Else it waits with the others of its agent (polls.c), until one of them can go on with step 2.
- */
+ * 1. The poll renews the instance's lease (raft/protocols/timekeeper.h). A linearizable read then
+ *    checks whether it has anything to return or change. If the poll completes tasks, or the local
+ *    state already has a task for it, the read is skipped and step 2 follows.
+ * 2. If there is work, the poll is submitted to the Raft log, which assigns each task to one
+ *    instance.
+ * 3. Otherwise it waits with the agent's other polls (polls.c) until it can continue with step
+ *    2. */
 #include "api/access/access.h"
 #include "api/dispatch/write.h"
 #include "api/input/conditions.h"
@@ -56,7 +58,8 @@ static enum status poll_operation(struct input *input, struct operation *operati
 
 void poll_go(struct request *request)
 {
-    if (access_allow(request, request->right)) { /* Tokens change meanwhile. */
+    /* Recheck the rights: the token may have changed while the poll waited. */
+    if (access_allow(request, request->right)) {
         request->on_written = polls_take_back;
         write_request(request, poll_operation, WRITE_ANSWER_ROW);
     }
@@ -78,7 +81,7 @@ bool poll_is_outdated(struct request *request, struct view *view, uint64_t names
     return is_outdated;
 }
 
-/* --- Answers --- */
+/* --- Responses --- */
 
 void poll_answer_nothing(struct request *request)
 {
@@ -99,9 +102,9 @@ static void refuse_fenced(struct request *request, uint64_t epoch)
     request_respond(request, &response);
 }
 
-/* --- Waiting, and going --- */
+/* --- Waiting, or submitting to the log --- */
 
-/* What is kept of the request while it waits, or may wait again. */
+/* Allocate the state that @request needs in order to wait, now or after a write without result. */
 static struct poll *keep(struct request *request, const struct poll_operation *given,
                          uint64_t wait_ms)
 {
@@ -116,7 +119,7 @@ static struct poll *keep(struct request *request, const struct poll_operation *g
     return poll;
 }
 
-/* It waits for a third of the lease at most, so that the next poll comes in time. */
+/* Wait for at most a third of the lease, so that the next poll renews it in time. */
 static void limit_wait(struct poll *poll, uint64_t ttl_ms)
 {
     if (poll->until_ms > poll->since_ms + ttl_ms / 3) {
@@ -124,7 +127,7 @@ static void limit_wait(struct poll *poll, uint64_t ttl_ms)
     }
 }
 
-/* Through the log. */
+/* Submit the poll to the Raft log. */
 static void take(struct input *input, struct operation *operation, uint64_t wait_ms)
 {
     (void)keep(input->request, &operation->poll, wait_ms);
@@ -179,8 +182,8 @@ static void look(struct input *input, struct view *view, struct operation *opera
     }
 }
 
-/* Is there a task for it, as this node sees it? Then no read has to confirm that: the log decides
- * who gets it. */
+/* True if the local state has a task for this poll. No linearizable read is needed then, because
+ * the Raft log decides which instance gets the task. */
 static bool sees_task(struct request *request, const struct poll_operation *given)
 {
     struct view *view = reads_view_begin(request->thread->reads);
@@ -210,8 +213,8 @@ static void poll_from(struct request *request, struct view *view)
     } else if (view != NULL) {
         look(&input, view, &operation, wait_ms);
     } else {
-        node_renew_lease(request->thread->node,
-                         operation.poll.epoch); /* Before what confirms it. */
+        /* Renew first: the read or write below confirms that the leader has the renewal. */
+        node_renew_lease(request->thread->node, operation.poll.epoch);
         if (operation.poll.n_done > 0 || sees_task(request, &operation.poll)) {
             take(&input, &operation, wait_ms);
         } else {
@@ -226,7 +229,8 @@ void instance_poll(struct request *request)
     poll_from(request, NULL);
 }
 
-/* The namespace of an instance, from which its poll learns how long it may wait. */
+/* Look up the poll's namespace, and limit its wait by the instance's lease. Returns false if a
+ * lookup fails or no time is left. */
 static bool find_wait(struct view *view, struct poll *poll, uint64_t *namespace_id)
 {
     const struct request *request = poll->request;
@@ -269,7 +273,8 @@ bool polls_take_back(struct request *request, struct response *response)
     struct slice key;
     bool waits;
 
-    /* Its answer is stored now: in the log again, it would get that answer and never a task. */
+    /* The response is now stored under the Idempotency-Key. If the poll were submitted again, it
+     * would get that response and never a task. */
     if (request_header(request, "idempotency-key", &key)) {
         return false;
     }

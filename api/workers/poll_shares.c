@@ -1,7 +1,8 @@
 #include "api/workers/poll_shares.h"
 
-/* Revisions at which tasks come may have a rhythm, which must not always meet the same node.
- * (2^64 by the golden ratio: D. Knuth, "The Art of Computer Programming", 6.4.) */
+/* Tasks may arrive at regularly spaced revisions, which must not always select the same node.
+ * The factor is 2^64 divided by the golden ratio (Knuth, "The Art of Computer Programming",
+ * 6.4). */
 static uint32_t mix(uint64_t revision)
 {
     return (uint32_t)((revision * 0x9E3779B97F4A7C15ull) >> 32);
@@ -9,8 +10,8 @@ static uint32_t mix(uint64_t revision)
 
 uint32_t poll_share(const struct node_status *status, uint64_t revision, uint32_t n_ready)
 {
-    uint32_t n_nodes = 1; /* That share. */
-    uint32_t place = 0;   /* Of this one among them, by their ids. */
+    uint32_t n_nodes = 1; /* This node and the other healthy members. */
+    uint32_t place = 0;   /* This node's index among them, in order of id. */
     uint32_t first;
 
     for (unsigned i = 0; i < status->n_members; i++) {

@@ -8,17 +8,17 @@
 #include "base/core/memory.h"
 
 #define PLACES      1024u
-#define ROUNDS      64u /* Of one revision that are told apart. */
-#define LEAST_ALONE 32u /* A node goes alone so often, however long that takes. */
+#define ROUNDS      64u /* Rounds per revision that get distinct marks. */
+#define LEAST_ALONE 32u /* poll_turn_go_alone() is true for this many calls, at any pace. */
 #define TAKEN_BITS  16u
 #define MOST_TAKEN  ((1u << TAKEN_BITS) - 1)
 
-/* In each place a mark of the agent and the revision, and in its last bits how many tasks are taken
- * on. */
+/* Indexed by the agent's hash. Each of @places holds a mark derived from the agent, revision and
+ * round, and in its low TAKEN_BITS the number of reserved tasks. */
 struct poll_turns {
     atomic_uint_least64_t places[PLACES];
-    atomic_uint_least64_t alone_until_ms[PLACES]; /* Agents that share one, share the mistake. */
-    atomic_uint times_alone[PLACES];              /* Up to LEAST_ALONE. */
+    atomic_uint_least64_t alone_until_ms[PLACES]; /* Agents whose hashes collide share a value. */
+    atomic_uint times_alone[PLACES];              /* Calls counted toward LEAST_ALONE. */
 };
 
 struct poll_turns *poll_turns_new(void)

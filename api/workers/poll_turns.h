@@ -1,8 +1,9 @@
-/* Which api thread lets polls go for tasks that are ready. All threads of a node see them at the
- * same time, and each has polls that wait; without turns, each would send one to the log for one
- * task. What one thread learns of other nodes holds for all.
+/* Divides a node's share of ready tasks among its api threads. All threads see a new task at the
+ * same time, and each may have waiting polls. So a thread reserves tasks here first; otherwise
+ * every thread would submit a poll to the Raft log for the same task. The table also records, for
+ * all threads, whether other nodes compete for an agent's tasks.
  *
- * One table for all threads; any thread. */
+ * All threads share one table. Thread-safe. */
 #ifndef HOLDFAST_API_POLL_TURNS_H
 #define HOLDFAST_API_POLL_TURNS_H
 
@@ -16,29 +17,31 @@ struct poll_turns;
 struct poll_turns *poll_turns_new(void);
 void poll_turns_free(struct poll_turns *turns);
 
-/* The turns of one agent. */
+/* Identifies one round of reservations for an agent's tasks. */
 struct poll_turn {
-    struct poll_turns *turns; /* NULL: there is one thread. */
+    struct poll_turns *turns; /* NULL if the node has only one api thread. */
     uint64_t namespace_id;
     struct slice agent_id;
-    uint64_t revision; /* In which its tasks changed last. */
-    uint64_t round;    /* Rises each time that nothing became of who took them on. */
+    uint64_t revision; /* The revision in which the agent's tasks last changed. */
+    uint64_t round;    /* Incremented on each retry without a change, to void reservations. */
 };
 
-/* How many of the tasks that are ready since then others have taken on. */
+/* Returns how many tasks are already reserved in this revision and round. */
 uint32_t poll_turn_taken(const struct poll_turn *turn);
 
-/* Of @n_ready tasks, take on as many as @wanted; gives how many are left for that. */
+/* Reserve up to @wanted of the @n_ready tasks that are not reserved yet. Returns how many this
+ * call has reserved. */
 uint32_t poll_turn_take(const struct poll_turn *turn, uint32_t n_ready, uint32_t wanted);
 
-/* The other nodes have not taken a task that was left to them, or a poll has found its task taken.
- */
+/* Call poll_turn_note_alone() if the other nodes did not take a task that was left to them. Call
+ * poll_turn_note_others() if a poll found its task already taken. */
 void poll_turn_note_alone(const struct poll_turn *turn, uint64_t until_ms);
 void poll_turn_note_others(const struct poll_turn *turn);
 
-/* Should this node try to take all ready tasks, instead of sharing them with the other nodes? That
- * holds for the first calls, which it counts, and again after poll_turn_note_alone(), then also
- * until its time. Without a limit, a node that always wins would never learn of the others. */
+/* True if this node should try to take all ready tasks, instead of only its share. That holds
+ * for a fixed number of calls at first, and again after poll_turn_note_alone(), then at least until
+ * its @until_ms. poll_turn_note_others() ends it. Without these limits, a node that always wins the
+ * race would never notice the other nodes. */
 bool poll_turn_go_alone(const struct poll_turn *turn, uint64_t now_ms);
 
 #endif

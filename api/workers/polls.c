@@ -1,12 +1,12 @@
-/* When the state changes, or a pause or a rate allows the next start, on_change() finds the agents
- * that have tasks to start, and lets as many polls go as there are tasks for, in the order in which
- * they came. Nodes share the tasks (poll_shares.h), and threads of a node take turns at that
- * (poll_turns.h).
+/* When the state changes, or a pause or rate limit allows the next start, on_change() finds the
+ * agents with ready tasks. It submits as many waiting polls to the Raft log as these tasks need, in
+ * order of arrival. The tasks are divided among the nodes (poll_shares.h), and then among the
+ * threads of a node (poll_turns.h).
  *
- * What can go wrong: the node or thread whose task it is has no poll that waits, or its poll fails.
- * So the others look again after a moment, and go for what is left. If nobody else went for it, a
- * node then takes all tasks as its own for a while. Several nodes may do that at a time: one gets
- * the task, and the polls of the others wait again, in front of their queues. */
+ * The node or thread that is responsible for a task may have no waiting poll, or its poll may fail.
+ * So the others check again after a short delay, and try to take the remaining tasks. If no other
+ * node took a task, this node ignores the shares for a while. Several nodes may do that at once:
+ * one gets the task, and the polls of the others return to the front of their queues. */
 #include "api/workers/polls.h"
 
 #include <stdlib.h>
@@ -23,33 +23,32 @@
 #include "storage/state/change.h"
 #include "storage/tasks/look.h"
 
-/* Beyond it, all agents and polls are looked at instead of the changes. */
+/* With more new change records than this, recheck all agents and polls instead of reading them. */
 #define MOST_CHANGES 2000u
-/* After which a thread looks whether those tasks are still there that it left to other nodes, ...
- */
+/* Delay before a thread checks whether the tasks that it left to other nodes are still ready. */
 #define SHARED_MS 10u
-/* ... or to other threads. */
+/* Delay before a thread rechecks the tasks that it left to other threads. */
 #define LEFT_MS 100u
-/* So long a node shares no tasks of an agent after it was left with one. */
+/* How long a node ignores the shares of an agent after no other node took a task left to them. */
 #define ALONE_MS 10000u
 
-/* An agent for which polls wait here. */
+/* An agent that has waiting polls on this thread. */
 struct polled_agent {
     struct link link; /* In polls->agents. */
     struct polls *polls;
     uint64_t namespace_id;
     struct queue waiting;
     bool has_news;
-    uint64_t changed;      /* The revision in which its tasks changed last, ... */
-    uint64_t round;        /* ... and how often they were left to others in vain since. */
-    uint64_t left;         /* The first task that was left to other nodes; 0: none. */
-    struct deadline again; /* When what was left is looked at, ... */
-    uint64_t again_ms;     /* ... by the loop's clock; 0: it is not armed. */
-    uint64_t left_at;      /* The revision as it was then. */
-    bool is_overdue;       /* That time has come. */
+    uint64_t changed;      /* The revision in which the agent's tasks last changed. */
+    uint64_t round;        /* How often @again has fired without a change to @changed. */
+    uint64_t left;         /* The first ready task when some were left to other nodes; or 0. */
+    struct deadline again; /* Timer to recheck the tasks left to other nodes or threads. */
+    uint64_t again_ms;     /* When @again fires, on the loop's clock; 0 if it is not armed. */
+    uint64_t left_at;      /* The value of @changed when @again was armed. */
+    bool is_overdue;       /* @again has fired, and serve_agent() has not run since. */
     struct deadline start;
-    uint64_t next_start_ms; /* By the cluster's time: what @start was last armed for, ... */
-    uint64_t resumed_ms;    /* ... and the last such time that has come. */
+    uint64_t next_start_ms; /* The cluster time for which @start was last armed. */
+    uint64_t resumed_ms;    /* The cluster time for which @start last fired. */
     uint8_t id_size;
     uint8_t id[LIMIT_ID_BYTES];
 };
@@ -57,10 +56,10 @@ struct polled_agent {
 struct polls {
     struct api_thread *thread;
     struct subscriber subscriber;
-    uint64_t seen; /* The revision up to which changes were looked at. */
+    uint64_t seen; /* The revision up to which changes were processed. */
     struct queue agents;
-    struct queue going; /* Polls that go through the log next. */
-    bool has_deletion;  /* Of a namespace, in the changes that were looked at last. */
+    struct queue going; /* Polls that stopped waiting, and that send_going() handles next. */
+    bool has_deletion;  /* The changes just processed include a namespace deletion. */
 };
 
 static void on_change(struct subscriber *subscriber);
@@ -133,7 +132,7 @@ static struct polled_agent *ensure_agent(struct polls *polls, uint64_t namespace
     return agent;
 }
 
-/* It stays with its request. */
+/* Does not free @poll, which its request owns. Frees the agent if this was its last poll. */
 static void stop_waiting(struct poll *poll)
 {
     struct polled_agent *agent = poll->agent;
@@ -159,8 +158,9 @@ static void go_on(struct polls *polls, struct poll *poll)
     queue_push(&polls->going, &poll->link);
 }
 
-/* Apart from go_on(), as a refusal lets the connection begin its next request, which may be a poll.
- */
+/* Submit or finish the polls that go_on() has queued. This is a separate step, because an
+ * immediate response lets the connection start its next request, which may be a poll and change the
+ * queues. */
 static void send_going(struct polls *polls)
 {
     struct link *link;
@@ -187,7 +187,7 @@ static void on_due(struct deadline *deadline)
 static void on_gone(struct request *request)
 {
     stop_waiting(request->state);
-    poll_answer_nothing(request); /* To nobody. */
+    poll_answer_nothing(request); /* The client is gone; this only releases the request. */
 }
 
 /* The worker has to stop one of its tasks. */
@@ -197,7 +197,7 @@ static void on_stop(struct request *request)
     poll_go(request);
 }
 
-/* A new poll of an instance takes the place of an old one. */
+/* A new poll of an instance replaces its earlier one, which gets an empty response. */
 static void withdraw_earlier(struct polled_agent *agent, const struct poll *poll)
 {
     for (struct link *link = queue_first(&agent->waiting); link != NULL;
@@ -205,15 +205,15 @@ static void withdraw_earlier(struct polled_agent *agent, const struct poll *poll
         struct poll *earlier = CONTAINER_OF(link, struct poll, link);
 
         if (earlier != poll && earlier->epoch == poll->epoch) {
-            stop_waiting(earlier); /* Not the last of its agent. */
+            stop_waiting(earlier); /* Does not free @agent, as @poll still waits. */
             poll_answer_nothing(earlier->request);
             return;
         }
     }
 }
 
-/* Look at the agent again when it may start a task, at @until_ms of the cluster's time. Both clocks
- * count whole milliseconds; one more keeps the poll from reaching the log too early. */
+/* Recheck the agent at cluster time @until_ms, when it may start a task. Both clocks count whole
+ * milliseconds, so the timer adds one to keep the poll from reaching the log too early. */
 static void await_next_start(struct polled_agent *agent, const struct view *view, uint64_t until_ms)
 {
     uint64_t state_ms = view->state->time_ms;
@@ -226,7 +226,7 @@ static void await_next_start(struct polled_agent *agent, const struct view *view
     }
 }
 
-/* Look at it after a moment: others may not have taken its tasks after all. */
+/* Recheck the agent within @delay_ms, in case other nodes or threads do not take its tasks. */
 static void leave(struct polled_agent *agent, uint64_t delay_ms)
 {
     struct api_thread *thread = agent->polls->thread;
@@ -286,9 +286,10 @@ void polls_wait_again(struct poll *poll, const struct poll_operation *given, str
 
     begin_waiting(poll, given, view, namespace_id, true);
     if (look_next_start(view, namespace_id, given->agent_id, &next_start_ms) == STATUS_OK) {
-        await_next_start(poll->agent, view, next_start_ms); /* Else the store has told of damage. */
+        /* Skipped on failure, in which case the store has reported the damage. */
+        await_next_start(poll->agent, view, next_start_ms);
     }
-    if (poll->has_gone) { /* Somebody else got it. */
+    if (poll->has_gone) { /* Another instance got the task. */
         poll->has_gone = false;
         turn = turn_of(poll->agent);
         poll_turn_note_others(&turn);
@@ -296,7 +297,7 @@ void polls_wait_again(struct poll *poll, const struct poll_operation *given, str
     leave(poll->agent, LEFT_MS);
 }
 
-/* --- What changed --- */
+/* --- Reacting to changes --- */
 
 static void note_news(struct polled_agent *agent, uint64_t revision)
 {
@@ -305,11 +306,12 @@ static void note_news(struct polled_agent *agent, uint64_t revision)
     agent->round = 0;
 }
 
-/* Another process has the name of one that waits, or its lease has ended all the same. */
+/* An instance has changed: another process registered under its name, or its lease expired. If
+ * it has a waiting poll, queue the poll for submission, so that the worker finds out. */
 static void tell_instance(struct polls *polls, const struct change *change)
 {
     struct polled_agent *agent = find_agent(polls, change->namespace_id, change->agent_id);
-    struct slice id = slice_from(change->name, change->agent_id.size + 1); /* AGENT/INSTANCE */
+    struct slice id = slice_from(change->name, change->agent_id.size + 1); /* Skip "AGENT/". */
     struct link *link = agent == NULL ? NULL : queue_first(&agent->waiting);
 
     for (; link != NULL; link = queue_next(&agent->waiting, link)) {
@@ -339,7 +341,7 @@ static void note_change(void *data, const struct change *change)
     }
 }
 
-/* Without the changes, each poll is compared with the state. This may free @agent. */
+/* Used if changes were skipped: compare each waiting poll with the state. This may free @agent. */
 static void tell_outdated(struct polls *polls, struct view *view, struct polled_agent *agent)
 {
     struct link *link = queue_first(&agent->waiting);
@@ -371,7 +373,8 @@ static void end_orphans(struct polls *polls, struct view *view)
         while (link != NULL) {
             struct poll *poll = CONTAINER_OF(link, struct poll, link);
 
-            link = queue_next(&agent->waiting, link); /* The agent goes with its last poll. */
+            /* Advance first: go_on() frees the agent with its last poll. */
+            link = queue_next(&agent->waiting, link);
             poll->is_orphaned = true;
             go_on(polls, poll);
         }
@@ -401,7 +404,7 @@ static void note_changes(struct polls *polls, struct view *view)
     }
 }
 
-/* How many tasks those that wait can take, as far as it matters. */
+/* How many tasks the waiting polls can take. Stops counting once it reaches LIMIT_HELD_TASKS. */
 static uint32_t count_wanted(const struct polled_agent *agent)
 {
     uint32_t n = 0;
@@ -413,7 +416,8 @@ static uint32_t count_wanted(const struct polled_agent *agent)
     return n;
 }
 
-/* The tasks from @first on are for other nodes to go for, which get some time from now on. */
+/* Give the other nodes SHARED_MS to take their shares. @first is the object id of the first
+ * ready task; the timer restarts when it changes. */
 static void leave_to_nodes(struct polled_agent *agent, uint64_t first)
 {
     if (agent->left != first) {
@@ -423,8 +427,7 @@ static void leave_to_nodes(struct polled_agent *agent, uint64_t first)
     leave(agent, SHARED_MS);
 }
 
-/* How many of the ready tasks this node tries to take now. It leaves the rest to the other nodes.
- */
+/* How many ready tasks this node tries to take now. The rest are left to the other nodes. */
 static uint32_t count_own(struct polled_agent *agent, const struct poll_turn *turn,
                           const struct ready_view *ready)
 {
@@ -446,7 +449,7 @@ static uint32_t count_own(struct polled_agent *agent, const struct poll_turn *tu
     return n;
 }
 
-/* Let the first polls go on, as many as there are tasks for. */
+/* Queue the agent's first waiting polls for submission, as many as this thread has tasks for. */
 static void serve_agent(struct polls *polls, struct view *view, struct polled_agent *agent)
 {
     const struct poll_turn turn = turn_of(agent);
@@ -461,7 +464,7 @@ static void serve_agent(struct polls *polls, struct view *view, struct polled_ag
     if (look_ready(view, agent->namespace_id, id_of(agent), agent->resumed_ms,
                    (poll_turn_taken(&turn) + wanted) * (n_members > 0 ? n_members : 1),
                    &ready) != STATUS_OK) {
-        return; /* The store has told of the damage. */
+        return; /* The store has reported the damage. */
     }
     await_next_start(agent, view, ready.next_start_ms);
     n_own = count_own(agent, &turn, &ready);
@@ -473,7 +476,8 @@ static void serve_agent(struct polls *polls, struct view *view, struct polled_ag
     while (link != NULL && n > 0) {
         struct poll *poll = CONTAINER_OF(link, struct poll, link);
 
-        link = queue_next(&agent->waiting, link); /* The agent goes with its last poll. */
+        /* Advance first: go_on() frees the agent with its last poll. */
+        link = queue_next(&agent->waiting, link);
         if (poll->take > 0) {
             n -= poll->take < n ? poll->take : n;
             poll->has_gone = true;
@@ -532,7 +536,8 @@ static void on_start_due(struct deadline *deadline)
     struct polled_agent *agent = CONTAINER_OF(deadline, struct polled_agent, start);
 
     agent->resumed_ms = agent->next_start_ms;
-    note_news(agent, agent->next_start_ms); /* The same number for all threads. */
+    /* The time stands in for a revision, because all threads have the same value. */
+    note_news(agent, agent->next_start_ms);
     on_change(&agent->polls->subscriber);
 }
 

@@ -1,6 +1,6 @@
-/* Instances that ask for work: one request is their heartbeat, completes tasks, brings new ones,
- * and says which to stop (poll_requests.c). If there is nothing to do, it waits here. One polls per
- * api thread. */
+/* Waiting polls. A poll is an instance's request for work: it acts as a heartbeat, completes tasks,
+ * and returns new tasks and the tasks to stop (poll_requests.c). If there is nothing to return, the
+ * poll waits here. Each api thread has one struct polls. */
 #ifndef HOLDFAST_API_POLLS_H
 #define HOLDFAST_API_POLLS_H
 
@@ -20,39 +20,42 @@ struct polls *polls_new(struct api_thread *thread);
 /* No poll may be waiting. */
 void polls_free(struct polls *polls);
 
-/* What is kept of a request while it waits, or may wait again: its state. */
+/* The state (request.state) of a poll that waits, or may wait again. */
 struct poll {
     struct request *request;
-    uint64_t since_ms; /* By the loop's clock, as the next one. */
+    uint64_t since_ms; /* Start of the wait. This and @until_ms use the loop's clock. */
     uint64_t until_ms;
     uint64_t epoch;
     uint32_t take;
     /* Private. */
-    struct link link;           /* In agent->waiting. */
-    struct polled_agent *agent; /* NULL: it does not wait. */
+    struct link link;           /* In agent->waiting, or in polls->going. */
+    struct polled_agent *agent; /* NULL unless the poll is waiting. */
     struct deadline deadline;
-    struct poll_holdings *holdings; /* While it waits. */
-    bool has_gone;                  /* Through the log, for a task that was seen. */
+    struct poll_holdings *holdings; /* Watches the held tasks while the poll waits. */
+    bool has_gone;                  /* The poll was submitted to the log to take a ready task. */
     bool is_orphaned;               /* Its namespace was deleted or replaced while it waited. */
 };
 
-/* Let it wait until there is something, or its time is over; @view has shown nothing. No task
- * starts until @next_start_ms by the cluster's time; 0: no pause or rate delays it. */
+/* Make @poll wait until there is work or it times out; @view had no work for it. @next_start_ms
+ * is the cluster time until which a pause or rate limit delays the agent's tasks, or 0 if none
+ * does. */
 void polls_wait(struct poll *poll, const struct poll_operation *given, struct view *view,
                 uint64_t namespace_id, uint64_t next_start_ms);
-/* The same for one that went through the log in vain: before the others. */
+/* Like polls_wait(), for a poll that got nothing from the log. It goes to the front of the
+ * queue. */
 void polls_wait_again(struct poll *poll, const struct poll_operation *given, struct view *view,
                       uint64_t namespace_id);
 
-/* Would the waiting poll @request be told to stop a task, or that its registration has ended? */
+/* True if the waiting poll @request must return, because its worker has to stop a task or its
+ * registration has ended. */
 bool poll_is_outdated(struct request *request, struct view *view, uint64_t namespace_id);
 
-/* Send the poll through the log. */
+/* Submit the poll to the Raft log. */
 void poll_go(struct request *request);
 void poll_answer_nothing(struct request *request);
 
-/* The poll @request went through the log, and gave @response. True if it brought nothing, because
- * another took the task, and waits again: then the response is taken. */
+/* The on_written callback of a poll. Returns true, and consumes @response, if the poll got
+ * nothing (another instance took the task) and now waits again. */
 bool polls_take_back(struct request *request, struct response *response);
 
 #endif

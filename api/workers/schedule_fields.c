@@ -9,7 +9,7 @@
 const struct outline schedule_fields_outline[] = {OUTLINE_OBJECT("task", task_fields_one_outline),
                                                   {0}};
 
-/* A text that is given, or empty. */
+/* Read the optional string member @name, trimmed. Leaves *@text unchanged if it is absent. */
 static enum status take_text(const struct place *place, const char *name, struct slice *text)
 {
     const json_t *value = place_get(place, name);
@@ -24,7 +24,7 @@ static enum status take_text(const struct place *place, const char *name, struct
     return STATUS_OK;
 }
 
-/* Any member may become the leader, which evaluates the schedules. */
+/* All members must support extended cron: any may become the leader, which runs the schedules. */
 static void require_extended_cron(struct input *input)
 {
     if (input->feature_level < FEATURE_LEVEL_EXTENDED_CRON) {
@@ -32,7 +32,7 @@ static void require_extended_cron(struct input *input)
     }
 }
 
-/* Replace @zone, which is in the member @name, with the name to store. */
+/* Validate *@zone, and replace it with the name to store. @name is the JSON member, for errors. */
 static enum status resolve_zone(const struct place *place, const char *name, struct slice *zone)
 {
     struct zone_names names;
@@ -45,13 +45,13 @@ static enum status resolve_zone(const struct place *place, const char *name, str
     if (names.file[0] == '\0') {
         require_extended_cron(place->input);
     } else if (api_feature_level(place->input->request->thread) < FEATURE_LEVEL_EXTENDED_CRON) {
-        stored = names.file; /* Earlier programs find a zone only by its file. */
+        stored = names.file; /* Older versions find a zone only by its file name. */
     }
     *zone = arena_copy(&place->input->arena, slice_of_string(stored));
     return STATUS_OK;
 }
 
-/* A zone before the expression is stored as the time zone. */
+/* If the cron expression starts with a time zone, that is stored as the schedule's time zone. */
 static enum status take_cron(const struct place *place, struct schedule_operation *schedule)
 {
     struct error error;
@@ -100,7 +100,8 @@ static enum status take_zone(const struct place *place, struct schedule_operatio
     return STATUS_OK;
 }
 
-/* By default, its tasks are in a lane of their own, where one at a time waits. */
+/* By default, a schedule's tasks have their own lane, in which a new task replaces a waiting
+ * one. */
 static enum status take_scheduled_task(const struct place *place, struct slice id,
                                        struct slice *encoded)
 {
@@ -155,7 +156,8 @@ enum status schedule_fields(struct input *input, const json_t *object, struct op
     if (!json_is_boolean(paused) && !json_is_null(paused)) {
         return place_refuse(&place, "paused", "paused must be true or false");
     }
-    /* In a merge patch, null resets it. In a PUT, it is how many clients leave a member out. */
+    /* In a merge patch, null resets "paused". In a PUT, null counts as absent, because many
+     * clients send it for omitted members. */
     schedule->has_paused = !json_is_null(paused) || operation->kind == OPERATION_SCHEDULE_PATCH;
     schedule->is_paused = json_is_true(paused);
     return STATUS_OK;

@@ -1,4 +1,4 @@
-/* Schedules: what creates tasks at certain times. */
+/* The handlers of schedules, which create tasks at certain times. */
 #include "api/dispatch/write.h"
 #include "api/input/consistency.h"
 #include "api/input/params.h"

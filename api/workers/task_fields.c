@@ -21,13 +21,14 @@ const struct outline task_fields_outline[] = {
     OUTLINE_TEXT("value"),
     {0}};
 
-/* The detail is the name of @field, @problem and @more. */
+/* Reject the request with a message made of the name of @field, @problem and @more. */
 static enum status refuse_field(const struct place *place, const struct task_field *field,
                                 const char *problem, const char *more)
 {
     char detail[ERROR_MAX_TEXT];
 
-    (void)snprintf(detail, sizeof detail, "%s %s%s", field->name, problem, more); /* Fits. */
+    /* Cannot be truncated. */
+    (void)snprintf(detail, sizeof detail, "%s %s%s", field->name, problem, more);
     return place_refuse(place, field->name, detail);
 }
 
@@ -66,7 +67,7 @@ static enum status take_time(const struct place *place, const struct task_field 
     if (ms > (int64_t)field->most) {
         return refuse_field(place, field, "must be before the year 10000 in UTC", "");
     }
-    /* The caller means a time on real clocks, but the task waits by cluster time. */
+    /* The client means wall-clock time, but the task waits by cluster time, so convert it. */
     node = api_node_status(place->input->request->thread);
     *time_ms =
         cluster_time_translate(ms < 0 ? 0 : (uint64_t)ms, node->majority_ms, node->clock_offset_ms);
@@ -163,7 +164,7 @@ enum status task_fields_one(const struct place *place, unsigned flags, struct ne
         return place_refuse(place, conflict, "a task with a parent cannot have blocks or a lane");
     }
     if (json_object_get(place->object, "lane") == NULL && task->parent.size == 0) {
-        task->lane = task->session_id; /* null: none. */
+        task->lane = task->session_id; /* The default; an explicit null means no lane. */
     }
     if (task->id.size == 0) {
         task->id = make_id(place->input);
@@ -201,7 +202,7 @@ enum status task_fields_create(struct input *input, const json_t *object,
     return status;
 }
 
-/* @text as a label: cut, and with a space in place of each control character. */
+/* Turn @text into a valid label: truncate it, and replace control characters with spaces. */
 static struct slice make_label(struct input *input, struct slice text)
 {
     struct buffer repaired = BUFFER_EMPTY;
@@ -223,7 +224,8 @@ static struct slice make_label(struct input *input, struct slice text)
     return text;
 }
 
-/* No text is refused for its size or content: the attempt would not end, and run again. */
+/* The error's strings are truncated or cleaned up, never rejected for their size or content.
+ * After a rejection, the attempt would not end, and the task would run again. */
 static enum status take_error(const struct place *place, struct task_operation *task)
 {
     static const char *const names[] = {"type", "message", NULL};
@@ -284,7 +286,7 @@ static enum status take_suspension(const struct place *place, struct task_operat
                : place_duration(place, "timeout_ms", DURATION_DELAY, &task->delay_ms);
 }
 
-/* The record of a step, a wait or a signal. */
+/* Read the fields of a step, a wait or a signal. */
 static enum status take_record(const struct place *place, enum operation_kind kind,
                                struct task_operation *task)
 {

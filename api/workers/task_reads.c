@@ -15,15 +15,15 @@
 #include "api/workers/task_fields.h"
 #include "base/core/memory.h"
 
-/* --- GET of one, which may wait --- */
+/* --- GET of one task, which may wait --- */
 
-/* A request that waits for the end of its task; it is the request's state. */
+/* The state (request.state) of a request that waits for its task to end. */
 struct awaited {
     struct request *request;
     struct watch watch;
-    struct subscriber subscriber; /* After news: for its turn to look again. */
+    struct subscriber subscriber; /* Schedules look_again() after the watch has fired. */
     struct deadline deadline;
-    uint64_t until_ms; /* By the loop's clock. */
+    uint64_t until_ms; /* The end of the wait, on the loop's clock. */
 };
 
 static void get_from(struct request *request, struct view *view);
@@ -36,7 +36,8 @@ static void stop_waiting(struct awaited *awaited)
     awaited->request->on_gone = NULL;
 }
 
-/* Look again at what this node has: it had confirmed the read when the wait began. */
+/* Reread the task from the local state. The read's consistency was ensured before the wait
+ * began. */
 static void look_again(struct awaited *awaited)
 {
     struct request *request = awaited->request;
@@ -47,7 +48,8 @@ static void look_again(struct awaited *awaited)
         request_fail(request, PROBLEM_INTERNAL, "could not read the state");
         return;
     }
-    if (access_allow(request, request->right)) { /* Tokens change meanwhile. */
+    /* Recheck the rights: the token may have changed during the wait. */
+    if (access_allow(request, request->right)) {
         get_from(request, view);
     }
     reads_view_end(request->thread->reads);
@@ -78,10 +80,10 @@ static void on_gone(struct request *request)
     struct response response = {.status = 200};
 
     stop_waiting(awaited);
-    request_respond(request, &response); /* To nobody. */
+    request_respond(request, &response); /* The client is gone; this only releases the request. */
 }
 
-/* False if the time is over, or the server stops. */
+/* Start or resume waiting. Returns false if the wait has timed out, or the server is stopping. */
 static bool wait_for_end(struct request *request, const struct view *view, uint64_t namespace_id,
                          struct slice id, uint64_t wait_ms)
 {
@@ -175,7 +177,7 @@ void task_get(struct request *request)
     get_from(request, NULL);
 }
 
-/* --- The list --- */
+/* --- Listing tasks --- */
 
 struct task_list {
     struct page_query query;
@@ -238,7 +240,8 @@ static uint64_t hash_filter(const struct request *request, const struct task_fil
     cursor_filters_add(&filters, filter->blocks);
     cursor_filters_add_number(&filters, filter->has_status ? 1 + (uint64_t)filter->status : 0);
     cursor_filters_add_number(&filters, filter->order);
-    if (filter->parent.size > 0) { /* The other cursors stay valid on nodes of earlier releases. */
+    /* Hashed only if set, so that cursors without this filter stay valid on older versions. */
+    if (filter->parent.size > 0) {
         cursor_filters_add(&filters, filter->parent);
     }
     return cursor_filters_hash(&filters);

@@ -1,4 +1,4 @@
-/* Creating tasks, and the actions of workers and others on one. */
+/* The handlers that create tasks or act on one task, such as complete, fail and cancel. */
 #include "api/access/access.h"
 #include "api/dispatch/write.h"
 #include "api/input/params.h"
@@ -9,7 +9,7 @@
 
 static const char *const no_parameters[] = {NULL};
 
-/* Session-Epoch is that of the session which the task belongs to. */
+/* The Session-Epoch header refers to the session that the task belongs to. */
 static enum status take_conditions(struct input *input, struct operation *operation)
 {
     enum status status = param_conditions(input, &operation->preconditions);

@@ -71,7 +71,7 @@ enum status worker_fields_instance(struct input *input, const json_t *object,
     return STATUS_OK;
 }
 
-/* {id: epoch} */
+/* Read "holding", an object that maps task ids to epochs. */
 static enum status take_holding(const struct place *place, struct poll_operation *poll)
 {
     json_t *holding = json_object_get(place->object, "holding");
@@ -188,7 +188,7 @@ enum status worker_fields_poll(struct input *input, const json_t *object,
     return status == STATUS_OK ? take_done(&place, poll) : status;
 }
 
-/* AGENT/INSTANCE */
+/* Read "holder", a string of the form AGENT/INSTANCE. */
 static enum status take_holder(const struct place *place, struct claim_operation *claim)
 {
     const json_t *value = place_get(place, "holder");

@@ -1,4 +1,4 @@
-/* Bodies of requests on agents, instances and owners of sessions: see fields.h. */
+/* Parses the bodies of requests on agents, instances and session claims; see api/input/fields.h. */
 #ifndef HOLDFAST_API_WORKER_FIELDS_H
 #define HOLDFAST_API_WORKER_FIELDS_H
 
@@ -9,20 +9,21 @@ MUST_USE enum status worker_fields_agent(struct input *input, const json_t *obje
                                          struct agent_operation *agent);
 MUST_USE enum status worker_fields_instance(struct input *input, const json_t *object,
                                             struct instance_operation *instance);
-/* {epoch, holding, complete?, take?, wait_ms?}. Results stay text. */
+/* A poll's body is {epoch, holding, complete?, take?, wait_ms?}. Results are kept as JSON text. */
 extern const struct outline worker_fields_poll_outline[];
-extern const struct outline worker_fields_outline[]; /* Of an agent, and of an instance. */
+extern const struct outline worker_fields_outline[]; /* For agent and instance bodies. */
 MUST_USE enum status worker_fields_poll(struct input *input, const json_t *object,
                                         struct poll_operation *poll, uint64_t *wait_ms);
-/* {holder, holder_epoch, takeover?}, and {epoch} to release. */
+/* A claim's body is {holder, holder_epoch, takeover?}, and a release's body is {epoch}. */
 MUST_USE enum status worker_fields_claim(struct input *input, const json_t *object,
                                          struct claim_operation *claim);
 MUST_USE enum status worker_fields_unclaim(struct input *input, const json_t *object,
                                            struct claim_operation *claim);
 
-/* The id in the path of the agent (@nth 0) or of its instance (1). */
+/* Read the agent id (@nth is 0) or the instance id (@nth is 1) from the request's path. */
 MUST_USE enum status worker_fields_path_id(struct input *input, unsigned nth, struct slice *id);
-/* Of a write to an agent: its @id, and the preconditions of @operation. It has no parameters. */
+/* For a write to an agent: read its @id and @operation's preconditions. Rejects query
+ * parameters. */
 MUST_USE enum status worker_fields_agent_target(struct input *input, struct operation *operation,
                                                 struct slice *id);
 
