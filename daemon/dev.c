@@ -46,7 +46,7 @@ static void append_pointer(struct buffer *list, const char *text)
     buffer_append(list, (const void *)&text, sizeof text);
 }
 
-/* The last value of a flag counts. Like the environment, the list is released by execve(). */
+/* The flags added here come last, so they override the user's. execve() releases the memory. */
 static char **node_arguments(const struct dev *dev, const char *program)
 {
     const struct buffer *flags = &dev->options->dev_flags;
@@ -90,7 +90,7 @@ static _Noreturn void become_node(const struct dev *dev, pid_t parent)
 
     CHECK(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0);
     if (getppid() != parent) {
-        _exit(EXIT_FAILURE); /* The parent was killed before that took effect. */
+        _exit(EXIT_FAILURE); /* The parent died before PR_SET_PDEATHSIG took effect. */
     }
     if (realpath("/proc/self/exe", program) != NULL) {
         execve(program, node_arguments(dev, program), node_environment(dev));
@@ -99,7 +99,7 @@ static _Noreturn void become_node(const struct dev *dev, pid_t parent)
     _exit(EXIT_FAILURE);
 }
 
-/* --- Supervising it --- */
+/* --- Supervising the child --- */
 
 static int open_signals(void)
 {
@@ -113,13 +113,14 @@ static int open_signals(void)
         CHECK(sigaddset(&set, numbers[i]) == 0);
     }
     CHECK(sigaction(SIGHUP, NULL, &hangup) == 0);
-    if (hangup.sa_handler != SIG_IGN) { /* It is ignored under nohup. */
+    if (hangup.sa_handler != SIG_IGN) { /* Under nohup, SIGHUP must stay ignored. */
         CHECK(sigaddset(&set, SIGHUP) == 0);
     }
     for (size_t i = 0; i < sizeof ignored / sizeof ignored[0]; i++) {
         CHECK(signal(ignored[i], SIG_IGN) != SIG_ERR);
     }
-    CHECK(signal(SIGCHLD, SIG_DFL) != SIG_ERR); /* If it is ignored, there is no exit status. */
+    /* If SIGCHLD is ignored, waitpid() cannot return the exit status. */
+    CHECK(signal(SIGCHLD, SIG_DFL) != SIG_ERR);
     CHECK(sigprocmask(SIG_BLOCK, &set, NULL) == 0);
     return signalfd(-1, &set, SFD_CLOEXEC);
 }
@@ -152,7 +153,7 @@ static void announce(const struct dev *dev)
         log_warn("daemon", "could not print the URL: %s", strerror(errno));
     }
     if (isatty(STDERR_FILENO)) {
-        (void)fprintf(stderr, /* Only a hint. */
+        (void)fprintf(stderr, /* Only a hint, so errors are ignored. */
                       "The development node is ready. Ctrl-C stops it and deletes its data.\n"
                       "For clients: export HOLDFAST_ENDPOINTS=%s\n",
                       dev->sockets.url);
@@ -160,7 +161,7 @@ static void announce(const struct dev *dev)
     supervisor_tell(SUPERVISOR_READY);
 }
 
-/* Read and discard input. False at its end. */
+/* Read and discard input. Returns false at end of file, or on an error. */
 static bool skip_input(int fd)
 {
     char bytes[4096];
@@ -180,10 +181,10 @@ static bool is_stop_signal(const struct dev *dev)
 static void stop_node(const struct dev *dev)
 {
     CHECK(kill(dev->node, SIGTERM) == 0);
-    CHECK(kill(dev->node, SIGCONT) == 0); /* A test may have paused it. */
+    CHECK(kill(dev->node, SIGCONT) == 0); /* A test may have paused the node. */
 }
 
-/* Returns the node's status, as waitpid() gives it. */
+/* Returns the node's wait status from waitpid(). */
 static int supervise(const struct dev *dev)
 {
     enum { SIGNALS, NOTIFY, INPUT, N_SOURCES };
@@ -208,7 +209,9 @@ static int supervise(const struct dev *dev)
             stop_node(dev);
         }
         if (sources[NOTIFY].revents != 0 && skip_input(sources[NOTIFY].fd) && stage == STARTING) {
-            stage = LISTENING; /* Earlier, another server could answer on a fixed port. */
+            /* Probe only from now on: before, another server could have answered on a fixed
+             * port. */
+            stage = LISTENING;
         }
         if (stage == LISTENING && is_ready(dev)) {
             stage = ANNOUNCED;
@@ -260,6 +263,6 @@ enum status dev_run(const struct options *options, int *exit_status, struct erro
 out_after_sockets:
     dev_sockets_close(&dev.sockets);
 out_after_signals:
-    (void)close(dev.signal_fd); /* Only read. */
+    (void)close(dev.signal_fd); /* Nothing was written. */
     return status;
 }

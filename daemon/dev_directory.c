@@ -15,12 +15,13 @@
 #include "base/os/log.h"
 
 #define PREFIX "holdfast-dev-"
-/* A symbolic link, because that is created together with its text. */
+/* The marker is a symbolic link, because a link is created atomically with its contents. */
 #define MARK       "created-as"
 #define MARK_BYTES (NAME_MAX + 32)
 #define OPEN_FLAGS (O_RDONLY | O_DIRECTORY | O_NOFOLLOW)
 
-/* The mark that is right for what is at @path now. False: nothing of this user's is there. */
+/* Format the marker that the directory now at @path should have. Returns false if @path does not
+ * exist, or belongs to another user. */
 static bool format_mark(const char *path, char mark[MARK_BYTES])
 {
     struct stat facts;
@@ -39,7 +40,7 @@ static bool is_marked(const char *path, int fd)
            strcmp(found, expected) == 0;
 }
 
-/* The data goes before the mark, so that the next start can finish an interrupted removal. */
+/* Removes the data before the marker, so that the next start can finish an interrupted removal. */
 static void remove_if_unused(const char *path, int fd)
 {
     struct error error;
@@ -53,7 +54,8 @@ static void remove_if_unused(const char *path, int fd)
     }
 }
 
-/* @parent ends with a slash. What cannot be opened belongs to another user, or is gone. */
+/* @parent must end with a slash. Entries that cannot be opened are skipped: they belong to
+ * another user, or no longer exist. */
 static void remove_abandoned(const char *parent)
 {
     DIR *list = opendir(parent);
@@ -73,14 +75,14 @@ static void remove_abandoned(const char *parent)
         fd = open(path, OPEN_FLAGS);
         if (fd >= 0) {
             remove_if_unused(path, fd);
-            (void)close(fd); /* Only read. */
+            (void)close(fd); /* Opened read-only. */
         }
         free(path);
     }
-    (void)closedir(list); /* Only read. */
+    (void)closedir(list); /* Opened read-only. */
 }
 
-/* The lock comes before the mark, or another start could take the directory for abandoned. */
+/* Locks the directory before marking it, or another start could remove it as abandoned. */
 static enum status create(char *path, int *locked, struct error *error)
 {
     char mark[MARK_BYTES];
@@ -98,9 +100,9 @@ static enum status create(char *path, int *locked, struct error *error)
     }
     status = files_error("lock and mark", path, error);
     if (fd >= 0) {
-        (void)close(fd); /* Only read. */
+        (void)close(fd); /* Opened read-only. */
     }
-    (void)rmdir(path); /* The first error is reported. */
+    (void)rmdir(path); /* Best effort; the earlier error is the one reported. */
     return status;
 }
 
@@ -123,6 +125,6 @@ enum status dev_directory_open(struct dev_directory *directory, struct error *er
 void dev_directory_close(struct dev_directory *directory)
 {
     remove_if_unused(directory->path, directory->fd);
-    (void)close(directory->fd); /* Only read. */
+    (void)close(directory->fd); /* Opened read-only. */
     free(directory->path);
 }

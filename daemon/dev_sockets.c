@@ -44,7 +44,7 @@ static enum status reserve_api(const char *text, struct dev_sockets *sockets, st
         return status;
     }
     if (address_is_any(&address)) {
-        (void)snprintf(address.host, sizeof address.host, "%s", /* It fits. */
+        (void)snprintf(address.host, sizeof address.host, "%s", /* Cannot be truncated. */
                        bound.ss_family == AF_INET6 ? "::1" : "127.0.0.1");
     }
     address_format_url(&address, sockets->url);

@@ -13,7 +13,7 @@
 #include "base/os/log.h"
 #include "base/text/word_list.h"
 
-/* What a name stands for is seen when the node listens there. */
+/* False only for a literal non-loopback address. Host names are checked when the node listens. */
 static bool is_on_loopback(const char *text)
 {
     struct sockaddr_storage socket;
@@ -24,7 +24,7 @@ static bool is_on_loopback(const char *text)
            address_is_loopback((const struct sockaddr *)&socket);
 }
 
-/* Does it form a new cluster without any other node? */
+/* True if this node will form a new cluster that consists only of itself. */
 static bool forms_alone(const struct options *options, const struct identity *identity)
 {
     struct slice list =
@@ -35,7 +35,8 @@ static bool forms_alone(const struct options *options, const struct identity *id
            word_list_next(&list, &word) && !word_list_next(&list, &word);
 }
 
-/* Where it is, or will be: it may also come while the node runs. */
+/* Determine the authority file's path, and whether the file exists. The path is set even if it
+ * does not, because the file may appear while the node runs. */
 static enum status find_authority(struct options *options, const struct identity *identity,
                                   bool *is_there, struct error *error)
 {
@@ -62,7 +63,8 @@ static enum status find_authority(struct options *options, const struct identity
     return STATUS_OK;
 }
 
-/* One that was used stays in the command line, and is of no use any more. */
+/* Validate the invitation, or drop it if it is not needed: a used one often stays in the
+ * settings. */
 static enum status check_invitation(struct options *options, const struct identity *identity,
                                     bool has_authority, struct error *error)
 {
@@ -89,7 +91,7 @@ static enum status check_invitation(struct options *options, const struct identi
 
 #define TRUSTED "; or set --allow-insecure-peers if you trust the network"
 
-/* Other machines reach this node, and nothing encrypts what it says to them. */
+/* Build the error for a node that other machines can reach, but that has no encryption key. */
 static enum status refuse_plain(const struct options *options, const struct identity *identity,
                                 struct error *error)
 {

@@ -1,20 +1,21 @@
-/* What encrypts the connections between this node and the others, as far as it can be seen before a
- * node starts: the cluster's keys, an invitation, or nothing, if that is safe or was asked for. */
+/* Decides before startup how the connections to other nodes are encrypted: with the cluster's keys
+ * (the authority file), with an invitation, or not at all, if that is safe or explicitly
+ * allowed. */
 #ifndef HOLDFAST_DAEMON_ENCRYPTION_H
 #define HOLDFAST_DAEMON_ENCRYPTION_H
 
 #include "daemon/settings/options.h"
 #include "raft/model/identity.h"
 
-/* Sets authority to where that file is or will be, and makes_authority; takes away an invitation
- * that is of no use any more. *@allows_remote: the other nodes may be on other machines.
- * STATUS_PERMISSION: it would be unsafe, with the ways out; others: a file or an invitation is
- * wrong. */
+/* Set options->authority to the authority file's path, even if it does not exist yet, and set
+ * options->makes_authority if this node may create it. Drops an invitation that is no longer
+ * needed. Sets *@allows_remote if peers may be on other machines. Returns STATUS_PERMISSION, with
+ * remedies, if the setup is unsafe, and other errors for a bad authority file or invitation. */
 MUST_USE enum status encryption_prepare(struct options *options, const struct identity *identity,
                                         bool *allows_remote, struct error *error);
 
-/* After it, and before the node is opened: make the authority, if makes_authority says so and other
- * machines can reach this node. May wait for a name server. */
+/* Create the authority file if options->makes_authority is set and other machines can reach this
+ * node. Call this after encryption_prepare(), and before the node is opened. May block on DNS. */
 MUST_USE enum status encryption_make_authority(const struct options *options, struct error *error);
 
 #endif

@@ -21,25 +21,26 @@
 #include "raft/seam/allocator.h"
 
 #define FEW_FILES 1024
-/* Far fewer than a node needs. With even fewer, libuv aborts when it creates the first loop. */
+/* Far fewer files than a node needs. With even fewer, libuv aborts while creating the first
+ * loop. */
 #define LEAST_FILES 16
 
-/* "ulimit -v" and "ulimit -d" count memory that is only reserved: stacks, and the heaps of
- * malloc(). Under these limits the node reserves less. The small stack is what the C library gives
- * a thread when the size of stacks is unlimited. */
+/* "ulimit -v" and "ulimit -d" also count memory that is only reserved: stacks and malloc()
+ * arenas. Under these limits, the node reserves less. SMALL_STACK_BYTES is the C library's default
+ * for a thread when the stack size is unlimited. */
 #define STACK_BYTES       (8u << 20)
 #define SMALL_STACK_BYTES (2u << 20)
-#define ALL_STACKS_BYTES  (96u << 20) /* Ours, and those of libuv's pool, which stay large. */
-/* A heap reserves 64 MiB of addresses. There is one for each this many bytes of memory. */
+#define ALL_STACKS_BYTES  (96u << 20) /* All thread stacks; libuv's pool keeps large ones. */
+/* A malloc() arena reserves 64 MiB of address space. Allow one per this many bytes of memory. */
 #define BYTES_PER_HEAP (512u << 20)
 
-/* Blocks of this size get a mapping of their own, which returns to the system when they are freed.
- * With the default of 128 KiB, log entries and records would take new pages all the time. */
+/* Allocations of at least this size get their own mapping, which free() returns to the system.
+ * With the default of 128 KiB, log entries and records would constantly fault in new pages. */
 #define OWN_MAPPING_BYTES (1 << 20)
 
 /* --- Open files --- */
 
-/* Each client and peer is a descriptor; take as many as the system gives. */
+/* Each client and peer connection needs a descriptor, so raise the soft limit to the hard limit. */
 static void raise_descriptor_limit(void)
 {
     struct rlimit limit;
@@ -63,7 +64,7 @@ static bool counts_reserved_memory(void)
     return shortage_limit(RLIMIT_AS) != UINT64_MAX || shortage_limit(RLIMIT_DATA) != UINT64_MAX;
 }
 
-/* The memory that the node can fill. */
+/* The memory that the node can use under all of its limits. */
 static uint64_t usable_memory_bytes(void)
 {
     uint64_t unmapped = budget_unmapped_bytes(shortage_limit(RLIMIT_AS));
@@ -105,7 +106,8 @@ static struct budget plan_memory(void)
     uint64_t memory_bytes = usable_memory_bytes();
     struct budget budget = budget_of(memory_bytes);
 
-    /* If an allocation fails, jansson blames the text that it reads, and libuv may abort. */
+    /* Use our allocator: after a failed allocation, jansson would blame its input, and libuv may
+     * abort. */
     json_set_alloc_funcs(memory_new, free);
     CHECK(uv_replace_allocator(memory_new, memory_resize, memory_new_zeroed, free) == 0);
     allocator_install();
@@ -114,7 +116,7 @@ static struct budget plan_memory(void)
         budget.kept_bytes = budget_of(0).kept_bytes;
     }
     if (shortage_limit(RLIMIT_AS) != UINT64_MAX) {
-        /* The malloc() of a sanitizer takes no options. */
+        /* Failure is ignored: a sanitizer's malloc() accepts no options. */
         (void)mallopt(M_ARENA_MAX, (int)(1 + memory_bytes / BYTES_PER_HEAP));
     }
     tell_of_budget(memory_bytes);
@@ -123,7 +125,7 @@ static struct budget plan_memory(void)
 
 void resources_keep_memory(const struct budget *budget)
 {
-    (void)mallopt(M_TOP_PAD, (int)budget->kept_bytes); /* As above. */
+    (void)mallopt(M_TOP_PAD, (int)budget->kept_bytes); /* Both may fail under a sanitizer. */
     (void)mallopt(M_MMAP_THRESHOLD, OWN_MAPPING_BYTES);
 }
 
@@ -138,7 +140,7 @@ void resources_explain(const struct error *error)
 
 /* --- The thread pool of libuv --- */
 
-/* The main thread has called abort() inside libuv, so it holds no lock that the log needs. */
+/* The main thread has called abort() inside libuv, so it holds no lock that logging needs. */
 static void on_pool_abort(int number)
 {
     (void)number;
@@ -152,9 +154,9 @@ static void do_nothing(uv_work_t *work)
     (void)work;
 }
 
-/* libraft flushes on this pool. libuv starts all its threads at the first use, and calls abort()
- * without a message if one cannot be started. So the first use is here, where the cause is known.
- */
+/* libraft runs its disk flushes on this pool. libuv starts all pool threads on first use, and
+ * aborts without a message if that fails. So use the pool here first, where an abort can be
+ * explained. */
 static void start_thread_pool(void)
 {
     const struct sigaction explain = {.sa_handler = on_pool_abort};

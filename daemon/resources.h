@@ -1,4 +1,4 @@
-/* Fits the process to the limits that the system sets for it: memory, threads and open files.
+/* Adapts the process to the system's limits on memory, threads and open files.
  *
  * Main thread only, before other threads start. */
 #ifndef HOLDFAST_DAEMON_RESOURCES_H
@@ -11,8 +11,9 @@
  * pool of libuv; if the limits do not allow that, logs the cause and exits with status 1. */
 struct budget resources_prepare(void);
 
-/* Let malloc() keep free memory for the next allocations. Call it after the state is open: LMDB
- * allocates large zeroed tables and uses little of them, and only new pages need no clearing. */
+/* Make malloc() keep freed memory for reuse. Call this after the state is open: LMDB allocates
+ * large zeroed tables and uses little of them. Fresh pages are already zero, but reused memory
+ * would have to be cleared. */
 void resources_keep_memory(const struct budget *budget);
 
 /* If @error reports that a library or the kernel had no memory, log which limit to raise. */

@@ -11,7 +11,8 @@
 #include "base/os/thread.h"
 #include "daemon/sentry/sentry.h"
 
-/* "drain" if a drain must stay, and else "start"; then one of the suffixes. */
+/* The environment variable that carries the note. Its value is "drain" if owns_drain is set, and
+ * otherwise "start", followed by one of the suffixes below. */
 #define VARIABLE "_HOLDFASTD_RESTART"
 
 static const char *const suffixes[] = {
@@ -20,11 +21,12 @@ static const char *const suffixes[] = {
     [SNAPSHOT_FAULT_READ_ERROR] = ",unreadable",
 };
 
-/* For a signal handler, which cannot allocate them. */
+/* Prepared in advance, because restart_in_handler() cannot allocate. */
 static char **arguments;
 static char **plain_variables;
 
-/* The environment with @setting, for free(). setenv() is not safe beside other threads. */
+/* Returns a copy of the environment array with @setting as the value of VARIABLE; free() it.
+ * This avoids setenv(), which is not thread-safe. */
 static char **variables_with(const char *setting)
 {
     struct buffer variables = BUFFER_EMPTY;
@@ -66,7 +68,7 @@ void restart_with(struct restart_note note)
     const char *cause;
 
     (void)snprintf(setting, sizeof setting, VARIABLE "=%s%s", note.owns_drain ? "drain" : "start",
-                   suffixes[note.snapshot_fault]); /* Fits. */
+                   suffixes[note.snapshot_fault]); /* Cannot be truncated. */
     variables = variables_with(setting);
     sentry_note_stop();
     (void)execve("/proc/self/exe", arguments, variables);
@@ -78,5 +80,5 @@ void restart_with(struct restart_note note)
 
 void restart_in_handler(void)
 {
-    (void)execve("/proc/self/exe", arguments, plain_variables); /* The caller exits. */
+    (void)execve("/proc/self/exe", arguments, plain_variables); /* On failure, the caller exits. */
 }

@@ -1,23 +1,24 @@
-/* The process starts its program again under the same process id, so that no supervisor is needed.
- * What it holds is closed by that, with its locks, and its threads end. */
+/* Restarts the process with execve(), so the process id stays the same and no supervisor is needed.
+ * This ends all threads, closes the open files, and releases their locks. */
 #ifndef HOLDFAST_DAEMON_RESTART_H
 #define HOLDFAST_DAEMON_RESTART_H
 
 #include "raft/node/node.h"
 
-/* What a process tells the next one. */
+/* State that the process passes to its successor across a restart. */
 struct restart_note {
-    bool owns_drain; /* See struct node_options. */
+    bool owns_drain; /* A requested drain stays in effect; see node_owns_drain(). */
     enum snapshot_fault snapshot_fault;
 };
 
-/* First, from the main thread; @argv is borrowed. Gives the note of the last process, or zeros. */
+/* Call this first, from the main thread. @argv must stay valid. Returns the previous process's
+ * note, or a zeroed note if this is not a restart. */
 struct restart_note restart_init(char **argv);
 
-/* Returns if it failed, after logging why. */
+/* Restart the process, and pass it @note. Returns only on failure, after logging the cause. */
 void restart_with(struct restart_note note);
 
-/* The same with a note of zeros, for a signal handler. It logs nothing. */
+/* Like restart_with() with a zeroed note, but safe in a signal handler. Logs nothing. */
 void restart_in_handler(void);
 
 #endif

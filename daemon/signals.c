@@ -28,9 +28,9 @@ void signals_block(void)
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
         CHECK(sigaddset(&awaited, numbers[i]) == 0);
     }
-    CHECK(pthread_sigmask(SIG_SETMASK, &awaited, NULL) == 0); /* Whatever the parent blocked. */
+    CHECK(pthread_sigmask(SIG_SETMASK, &awaited, NULL) == 0); /* Replaces the inherited mask. */
     CHECK(sigaction(SIGPIPE, &ignore, NULL) == 0);
-    CHECK(sigaction(SIGXFSZ, &ignore, NULL) == 0); /* Writing beyond a limit gives an error. */
+    CHECK(sigaction(SIGXFSZ, &ignore, NULL) == 0); /* Get EFBIG at the file size limit instead. */
 }
 
 static bool is_end(int number)
@@ -49,7 +49,7 @@ static void *guard(void *data)
         if (is_end(number)) {
             log_info("daemon", "stopped during startup signal=%d", number);
             sentry_note_stop();
-            _exit(EXIT_SUCCESS); /* A thread that looks up a name cannot be ended. */
+            _exit(EXIT_SUCCESS); /* A thread in a DNS lookup cannot be stopped cleanly. */
         }
     }
     return NULL;
@@ -64,11 +64,11 @@ enum status signals_guard_start(struct signals_guard *started, struct error *err
 void signals_guard_stop(struct signals_guard *started)
 {
     atomic_store(&is_guarded, false);
-    (void)pthread_kill(started->thread, SIGUSR1); /* It may have seen it already, and be gone. */
+    (void)pthread_kill(started->thread, SIGUSR1); /* The thread may have exited already. */
     CHECK(pthread_join(started->thread, NULL) == 0);
 }
 
-/* The next signal, or SIGNALS_TIMEOUT at @until_ms. */
+/* Returns the next signal, or SIGNALS_TIMEOUT at @until_ms. */
 static int wait_until(uint64_t until_ms)
 {
     for (;;) {
@@ -97,7 +97,8 @@ int signals_wait(unsigned limit_s, bool (*is_over)(void *data), void *data)
 
         if (is_over(data)) {
             if (is_end(number)) {
-                CHECK(kill(getpid(), number) == 0); /* For the process that may follow this one. */
+                /* Keep the signal pending, so that the process still stops if it now restarts. */
+                CHECK(kill(getpid(), number) == 0);
             }
             return 0;
         }

@@ -1,7 +1,7 @@
-/* How the process hears of signals, and that it ends in time.
+/* Signal handling, and the time limit for shutdown.
  *
- * SIGTERM and SIGINT end it. SIGHUP, SIGUSR1 and SIGUSR2, which are sent by closed terminals, and
- * to have logs or settings read anew, change nothing. The main thread alone. */
+ * SIGTERM and SIGINT stop the process. SIGHUP, SIGUSR1 and SIGUSR2 are ignored; closed terminals
+ * send them, and so do tools that expect a reload of logs or settings. Main thread only. */
 #ifndef HOLDFAST_DAEMON_SIGNALS_H
 #define HOLDFAST_DAEMON_SIGNALS_H
 
@@ -11,12 +11,12 @@
 
 #include "base/core/error.h"
 
-/* Before other threads start: from now on, signals wait for the next functions, and what the parent
- * blocked does not matter. */
+/* Block the handled signals, so that only the functions below receive them. This replaces the
+ * signal mask inherited from the parent. Call it before other threads start. */
 void signals_block(void);
 
-/* While the parts are opened, which may wait for a name server as long as that likes, a thread
- * waits for signals, and ends the process with success: nobody was served yet. */
+/* A thread that handles stop signals during startup, which can block on DNS indefinitely. It
+ * exits the process with status 0, which is safe because no client has been served yet. */
 struct signals_guard {
     /* Private. */
     pthread_t thread;
@@ -27,13 +27,13 @@ void signals_guard_stop(struct signals_guard *guard);
 #define SIGNALS_FOREVER UINT_MAX
 #define SIGNALS_TIMEOUT (-1)
 
-/* Wait until the process is to end: gives the signal, SIGNALS_TIMEOUT after @limit_s, or 0 once
- * @is_over, which is looked at after each SIGUSR1 that the process sends to its main thread. */
+/* Wait until the process should stop. Returns the stop signal, SIGNALS_TIMEOUT after @limit_s,
+ * or 0 once @is_over returns true. To have @is_over checked, send SIGUSR1 to the main thread. */
 int signals_wait(unsigned limit_s, bool (*is_over)(void *data), void *data);
 
-/* The last resort, should a part not end as it promises: end the process with success after
- * @limit_ms, or at an earlier limit that was set before; also as process 1 of a container, which no
- * signal ends by itself. */
+/* A last resort in case a component hangs during shutdown: exit with status 0 after @limit_ms,
+ * unless an earlier deadline is already set. This also works as process 1 of a container, which a
+ * signal's default action does not terminate. */
 void signals_limit_end(unsigned limit_ms);
 
 #endif

@@ -21,14 +21,14 @@
 
 #define PROBE_MS 1000U
 
-/* --- The addresses that others get --- */
+/* --- Advertised addresses --- */
 
 static const char *announced(const char *advertise, const char *address)
 {
     return advertise == NULL ? address : advertise;
 }
 
-/* @text was parsed before. */
+/* @text was validated with the settings, so no error message is needed. */
 static bool parse(const char *text, struct address *address)
 {
     return address_parse(slice_of_string(text), ADDRESS_LISTEN, 0, address, NULL) == STATUS_OK;
@@ -49,7 +49,7 @@ static void replace(char **place, const char *text)
     *place = copy;
 }
 
-/* What the directory says of its own node; NULL: nothing. */
+/* This node's entry among the members saved in the data directory, or NULL if there is none. */
 static const struct identity_member *find_own(const struct identity *identity)
 {
     for (unsigned i = 0; i < identity->n_members; i++) {
@@ -60,7 +60,8 @@ static const struct identity_member *find_own(const struct identity *identity)
     return NULL;
 }
 
-/* A node that is reached by nobody yet must not begin so; one that is a member may be alone. */
+/* A new node must not start with an unreachable address. An existing member gets only a warning,
+ * because it may be the cluster's only node. */
 static enum status refuse_unreachable(struct options *options, const struct identity *identity,
                                       const char *flag, const char *address, struct error *error)
 {
@@ -77,7 +78,8 @@ static enum status refuse_unreachable(struct options *options, const struct iden
         flag, address);
 }
 
-/* The initial cluster says how the others reach this node; a directory remembers it. */
+/* For a wildcard peer address, advertise this node's address from --initial-cluster, or else the
+ * one saved in the data directory. */
 static enum status settle_peer_address(struct options *options, const struct identity *identity,
                                        struct error *error)
 {
@@ -107,8 +109,9 @@ static bool is_ipv6(const struct address *address)
     return strchr(address->host, ':') != NULL;
 }
 
-/* Clients of "[::]" come by IPv6 alone, and those of "0.0.0.0" by IPv4. False if @host, which peers
- * use, has no counterpart in the family of @any. */
+/* The wildcard "[::]" accepts only IPv6, and "0.0.0.0" only IPv4. If the peer host @host is in
+ * another family than @any, replace it with the loopback address of @any's family. Returns false if
+ * @host was not a loopback address, and so has no equivalent. */
 static bool fit_family(struct address *host, const struct address *any)
 {
     struct sockaddr_storage socket;
@@ -120,7 +123,7 @@ static bool fit_family(struct address *host, const struct address *any)
     return address_is_loopback((const struct sockaddr *)&socket);
 }
 
-/* Who reaches this node as a peer reaches its API at the same host. */
+/* For a wildcard API address, advertise the peer host, which peers can already reach. */
 static enum status settle_api_address(struct options *options, const struct identity *identity,
                                       struct error *error)
 {
@@ -181,7 +184,8 @@ static enum status check_ports(const struct options *options, struct error *erro
 
 /* --- The cluster --- */
 
-/* A member needs neither list nor URLs, and a node that the list does not name can still join. */
+/* An existing member needs neither --initial-cluster nor --join. A node that --initial-cluster
+ * does not list can still join. */
 static enum status check_cluster(struct options *options, const struct identity *identity,
                                  bool allows_remote, struct error *error)
 {
@@ -216,7 +220,7 @@ static void ignore_initial_cluster(struct options *options)
     options->initial_cluster = NULL;
 }
 
-/* "holdfast member rejoin" has left the URL of a new cluster, which the settings do not know. */
+/* If "holdfast member rejoin" has saved the URL of a new cluster, use it instead of --join. */
 static enum status read_rejoin(struct options *options, bool *must_join, struct error *error)
 {
     struct data_mark url;
@@ -227,14 +231,14 @@ static enum status read_rejoin(struct options *options, bool *must_join, struct 
         replace(&options->join, url.reason);
         *must_join = true;
     }
-    /* read_directory() has warned of a directory that this user cannot read. */
+    /* read_directory() has already warned if this user cannot read the directory. */
     return status == STATUS_PERMISSION && !url.is_set ? STATUS_OK : status;
 }
 
 static bool is_empty(const struct options *options)
 {
-    struct identity *identity = memory_new(sizeof *identity); /* Large for a stack. */
-    struct error error;                                       /* The node reports it. */
+    struct identity *identity = memory_new(sizeof *identity); /* Too large for the stack. */
+    struct error error;                                       /* Ignored: node_open() reports it. */
     const bool result =
         identity_inspect(options->data_directory, options->name, identity, &error) == STATUS_OK &&
         identity->stage == IDENTITY_EMPTY;
@@ -322,7 +326,7 @@ static enum status check_certificate(const struct options *options, struct error
                : certificate_files_check(options->tls_certificate, options->tls_key, error);
 }
 
-/* --- All of it --- */
+/* --- Running all checks --- */
 
 struct repair_options start_repair_options(const struct options *options)
 {
@@ -332,11 +336,11 @@ struct repair_options start_repair_options(const struct options *options)
                                    .is_temporary = options->temporary};
 }
 
-/* --check-config must accept a marked directory that the next start repairs. */
+/* --check-config must accept a directory that is marked as damaged if the next start repairs it. */
 static bool find_identity_before_repair(const struct options *options, struct identity *identity)
 {
     const struct repair_options repair = start_repair_options(options);
-    struct identity_cluster *cluster = memory_new(sizeof *cluster); /* Large for a stack. */
+    struct identity_cluster *cluster = memory_new(sizeof *cluster); /* Too large for the stack. */
     struct error why_not;
     const bool is_found = repair_is_next(&repair, NULL, &why_not) &&
                           identity_read(repair.directory, identity, cluster, NULL) == STATUS_OK;
@@ -353,7 +357,7 @@ static enum status read_directory(struct options *options, struct identity *iden
         temporary_check(options->data_directory, options->temporary, &is_marked, error);
 
     if (status != STATUS_OK || is_marked) {
-        return status; /* What a temporary member has left behind does not count. */
+        return status; /* Ignore the data that a temporary member has left behind. */
     }
     if (find_identity_before_repair(options, identity)) {
         return STATUS_OK;
@@ -392,7 +396,8 @@ enum status start_prepare(struct options *options, struct error *error)
         status = read_directory(options, identity, error);
     }
     if (status == STATUS_OK) {
-        /* An invitation counts as a key, so a cluster that this node formed would have none. */
+        /* An invited node must join. Its invitation passes the encryption check, so a cluster
+         * that it formed itself would have no key. */
         must_join = identity->stage == IDENTITY_EMPTY && options->invitation != NULL &&
                     options->join != NULL;
         status = read_rejoin(options, &must_join, error);
@@ -404,7 +409,8 @@ enum status start_prepare(struct options *options, struct error *error)
         status = settle_peer_address(options, identity, error);
     }
     if (must_join) {
-        ignore_initial_cluster(options); /* Only now: it may have given the peer address. */
+        /* Not earlier, because settle_peer_address() may take the address from the list. */
+        ignore_initial_cluster(options);
     }
     if (status == STATUS_OK) {
         status = settle_api_address(options, identity, error);

@@ -1,27 +1,30 @@
-/* Before a node starts: all that can be seen without the network is looked at, and the addresses
- * that are told to others are settled. --check-config does no more than this. */
+/* Checks before a node starts: validates everything that needs no network, and determines the
+ * addresses to advertise. --check-config runs only these checks. */
 #ifndef HOLDFAST_DAEMON_START_H
 #define HOLDFAST_DAEMON_START_H
 
 #include "daemon/settings/options.h"
 #include "raft/repair/repair.h"
 
-/* Sets authority to where that file is or will be; and api_advertise and peer_advertise where the
- * node listens on all addresses, as others cannot reach it at 0.0.0.0. Adds to the warnings.
+/* Validate and complete @options. Sets authority to that file's path, even if it does not exist
+ * yet. Sets api_advertise and peer_advertise if the node listens on a wildcard address such as
+ * 0.0.0.0, which others cannot connect to. Appends to options->warnings.
  *
- * STATUS_INVALID, STATUS_PERMISSION and others: a setting, or a file that it names, is wrong.
- * Of the data directory: STATUS_CORRUPT: it is damaged; STATUS_CLOSED: of a node that was removed;
- * STATUS_MISMATCH: of another node or cluster; STATUS_UNSUPPORTED: a later version wrote it. */
+ * These errors concern the data directory: STATUS_CORRUPT if it is damaged, STATUS_CLOSED if its
+ * node was removed, STATUS_MISMATCH if it belongs to another node or cluster, and
+ * STATUS_UNSUPPORTED if a later version wrote it. Others, such as STATUS_INVALID and
+ * STATUS_PERMISSION, mean that a setting or a file that it names is wrong. */
 MUST_USE enum status start_prepare(struct options *options, struct error *error);
 
 /* The settings that a repair depends on; they borrow from @options. */
 struct repair_options start_repair_options(const struct options *options);
 
-/* Can other machines reach the API? May wait for a name server. */
+/* True if other machines can reach the API. May block on DNS. */
 bool start_exposes_api(const struct options *options);
 
-/* After start_prepare(). A list of one would form a cluster at once, so an empty node first asks
- * each address of --join, for up to a second. If a node is ready there, the list is ignored. */
+/* An empty node whose --initial-cluster lists only itself would form a new cluster immediately.
+ * So probe each --join address first, for up to a second each, and ignore --initial-cluster if a
+ * ready node responds. Call this after start_prepare(). */
 void start_prefer_running_cluster(struct options *options);
 
 #endif

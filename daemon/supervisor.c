@@ -11,8 +11,8 @@
 #include "base/core/error.h"
 #include "base/os/log.h"
 
-/* An abstract name begins with "@" in the variable, and with a 0 in the address. It has no end but
- * the address's, so @size must be exact. */
+/* An abstract socket name begins with "@" in NOTIFY_SOCKET, and with a NUL byte in the address.
+ * It is not NUL-terminated, so *@size must be exact. */
 static enum status address_of(const char *name, struct sockaddr_un *address, socklen_t *size,
                               struct error *error)
 {
@@ -55,7 +55,7 @@ static enum status send_to(const char *name, const char *state, struct error *er
         sent = sendto(fd, state, strlen(state), MSG_NOSIGNAL, (struct sockaddr *)&address, size);
     } while (sent < 0 && errno == EINTR);
     saved = errno;
-    (void)close(fd); /* It held nothing. */
+    (void)close(fd); /* A datagram socket has nothing to flush. */
     return sent >= 0 ? STATUS_OK
                      : error_set(error, status_from_errno(saved), "%s", strerror(saved));
 }

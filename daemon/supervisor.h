@@ -1,15 +1,15 @@
-/* What the process tells systemd about itself, for services with Type=notify; see sd_notify(3).
+/* Status notifications to systemd, for services with Type=notify; see sd_notify(3).
  *
- * A supervisor that wants to know names a socket in NOTIFY_SOCKET; others are told nothing. Main
- * thread only. */
+ * They go to the socket named in NOTIFY_SOCKET. If that is not set, nothing is sent. Main thread
+ * only. */
 #ifndef HOLDFAST_DAEMON_SUPERVISOR_H
 #define HOLDFAST_DAEMON_SUPERVISOR_H
 
 #define SUPERVISOR_READY    "READY=1"
 #define SUPERVISOR_STOPPING "STOPPING=1"
 
-/* Waits while the supervisor is too busy to take it. A failure is logged: nothing else can be done
- * about it. */
+/* Send @state to the supervisor. Blocks while its socket's queue is full. A failure is only
+ * logged. */
 void supervisor_tell(const char *state);
 
 #endif

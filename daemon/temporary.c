@@ -21,7 +21,8 @@ static bool exists(const char *directory, const char *entry)
     return is_there;
 }
 
-/* The mark permits deleting all data, so an operator's directory or notes must not pass for it. */
+/* The marker permits deleting all data, so only an empty regular file counts, and not an
+ * operator's directory or notes with the same name. */
 static bool has_mark(const char *directory)
 {
     char *path = files_join(directory, FILE_MARK);

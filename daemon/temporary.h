@@ -1,11 +1,11 @@
 /* The data directory of a temporary member (--temporary), which is emptied at each start.
  *
  *   DIR/temporary  an empty file that marks the directory; nothing is deleted without it
- *   DIR/continue   the process starts itself again with a state that it has received: the next
- *                  start keeps the data, once
+ *   DIR/continue   written when the process restarts itself to load a received state; the next
+ *                  start keeps the data, and removes this file
  *
- * Only what a node writes is deleted; the authority and files of the operator stay. The main
- * thread. */
+ * Only files that a node writes are deleted; the authority file and the operator's files stay. Main
+ * thread only. */
 #ifndef HOLDFAST_DAEMON_TEMPORARY_H
 #define HOLDFAST_DAEMON_TEMPORARY_H
 
@@ -13,16 +13,17 @@
 
 #include "base/core/error.h"
 
-/* Changes nothing. STATUS_INVALID: the directory holds the data of a permanent member and
- * @is_temporary, or the other way round. *@is_marked: it belongs to a temporary member. */
+/* Check the directory without changing it. Sets *@is_marked if it belongs to a temporary member.
+ * Returns STATUS_INVALID if @is_temporary is set but the directory has a permanent member's data,
+ * or the reverse. */
 MUST_USE enum status temporary_check(const char *directory, bool is_temporary, bool *is_marked,
                                      struct error *error);
 
-/* Mark the directory, and empty it unless *@continues. Fails as temporary_check() and
- * identity_lock(). */
+/* Mark the directory as temporary, and empty it. After temporary_keep(), keeps the data instead
+ * and sets *@continues. Returns the errors of temporary_check() and identity_lock(). */
 MUST_USE enum status temporary_prepare(const char *directory, bool *continues, struct error *error);
 
-/* The next temporary_prepare() keeps the data. */
+/* Make the next temporary_prepare() keep the data. */
 MUST_USE enum status temporary_keep(const char *directory, struct error *error);
 
 #endif
