@@ -5,7 +5,7 @@
 
 #define MAX_FILE_BYTES (1u << 20)
 
-/* The text with the line ends of this system. */
+/* Read the file into @lines, converting all line endings to LF. */
 static enum status load(const char *path, struct buffer *lines, struct error *error)
 {
     struct buffer text = BUFFER_EMPTY;
@@ -14,7 +14,7 @@ static enum status load(const char *path, struct buffer *lines, struct error *er
     struct slice line;
 
     if (status != STATUS_OK) {
-        error->status = STATUS_INVALID; /* Whatever is wrong with the file, --config is. */
+        error->status = STATUS_INVALID; /* Any read error counts as an invalid --config. */
         return STATUS_INVALID;
     }
     if (rest.size > 0 && memchr(rest.data, '\0', rest.size) != NULL) {

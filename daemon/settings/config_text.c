@@ -1,7 +1,7 @@
-/* config_text_read() takes one KEY = VALUE off the text, again and again:
+/* config_text_read() parses one KEY = VALUE entry at a time:
  *
- * - take_key() finds the setting; skip_space() goes over comments, blanks and ends of lines.
- * - A value in quotation marks ends at the second one, also on a later line.
+ * - take_key() finds the setting; skip_space() skips comments, blanks and line breaks.
+ * - A quoted value ends at the closing quotation mark, which may be on a later line.
  * - Any other value ends with its line, at a comment, or where the next entry begins. */
 #include "daemon/settings/config_text.h"
 
@@ -22,7 +22,7 @@ struct reader {
     struct buffer *warnings;
     struct error *error;
     bool is_after_comma;
-    unsigned lines[SETTINGS_MAX]; /* Where each setting was met; 0: nowhere yet. */
+    unsigned lines[SETTINGS_MAX]; /* The line that set each setting; 0 if none has yet. */
 };
 
 __attribute__((format(printf, 2, 3))) static enum status refuse(struct reader *reader,
@@ -32,7 +32,7 @@ __attribute__((format(printf, 2, 3))) static enum status refuse(struct reader *r
     va_list args;
 
     va_start(args, format);
-    (void)vsnprintf(text, sizeof text, format, args); /* Cut is fine. */
+    (void)vsnprintf(text, sizeof text, format, args); /* Truncation is acceptable. */
     va_end(args);
     return error_set(reader->error, STATUS_INVALID, "%s:%u: %s", reader->path, reader->line, text);
 }
@@ -44,21 +44,21 @@ __attribute__((format(printf, 2, 3))) static void warn(struct reader *reader, co
     va_list args;
 
     va_start(args, format);
-    (void)vsnprintf(text, sizeof text, format, args); /* Cut is fine. */
+    (void)vsnprintf(text, sizeof text, format, args); /* Truncation is acceptable. */
     va_end(args);
     buffer_append_format(reader->warnings, "%s:%u: %s\n", reader->path, reader->line, text);
 }
 
-/* --- Between the words --- */
+/* --- Whitespace and comments --- */
 
 static bool starts_with(struct slice text, const char *start)
 {
     return slice_starts_with(text, slice_of_string(start));
 }
 
-/* The bytes of what looks like a blank at the start of @text: beside those of ASCII the no-break
- * space, which web pages have, and a byte-order mark, which stands where files were put together.
- */
+/* The size in bytes of the blank at the start of @text, or 0. Besides ASCII whitespace, this
+ * accepts the no-break space (pasted from web pages) and the byte-order mark (from concatenated
+ * files). */
 static size_t measure_blank(struct slice text)
 {
     if (text.size > 0 && text.data[0] != '\n' && isspace(text.data[0])) {
@@ -76,8 +76,8 @@ static void skip_blanks(struct slice *text)
     }
 }
 
-/* Up to the end of the line, or "*" and "/". 0: @text begins with no comment, or with one that does
- * not end. */
+/* The size of the line or block comment at the start of @text. Returns 0 if there is none, or if
+ * a block comment is unterminated. */
 static size_t measure_comment(struct slice text)
 {
     const uint8_t *end;
@@ -93,7 +93,7 @@ static size_t measure_comment(struct slice text)
     return end == NULL ? text.size : (size_t)(end - text.data);
 }
 
-/* Go over @size bytes. */
+/* Consume @size bytes, counting their lines. */
 static void advance(struct reader *reader, size_t size)
 {
     for (size_t i = 0; i < size; i++) {
@@ -102,7 +102,7 @@ static void advance(struct reader *reader, size_t size)
     reader->rest = slice_from(reader->rest, size);
 }
 
-/* Blanks, comments and ends of lines. */
+/* Skip blanks, comments and line breaks. */
 static void skip_space(struct reader *reader)
 {
     size_t size;
@@ -116,7 +116,8 @@ static void skip_space(struct reader *reader)
 
 /* --- Keys --- */
 
-/* The key at the start of @text, which may be in quotation marks. */
+/* Returns the key at the start of @text, without its quotation marks, if any. *@size includes
+ * them. */
 static struct slice measure_key(struct slice text, size_t *size)
 {
     bool has_quotes = text.size > 0 && (text.data[0] == '"' || text.data[0] == '\'');
@@ -132,7 +133,7 @@ static struct slice measure_key(struct slice text, size_t *size)
     return slice_of(text.data + has_quotes, i - has_quotes);
 }
 
-/* Is @text the next entry? That is what ends a value, whatever stands on its line. */
+/* True if @text starts with a known key and "=". That ends the previous value, even in mid-line. */
 static bool begins_entry(struct slice text)
 {
     size_t size;
@@ -200,7 +201,7 @@ static enum status take_key(struct reader *reader, const struct setting **settin
 
 /* --- Values --- */
 
-/* Other bytes may be meant, as the names of files are bytes. */
+/* Invalid UTF-8 is only a warning, because file names may contain arbitrary bytes. */
 static void check_encoding(struct reader *reader, struct slice value)
 {
     if (!utf8_is_valid(value)) {
@@ -220,7 +221,7 @@ static void warn_of_unset(struct reader *reader, struct slice names)
     }
 }
 
-/* Go over the value @text and its quotation marks, and set @setting to it unless it is empty. */
+/* Consume the value @text and its quotation marks, and assign it to @setting unless it is empty. */
 static enum status set(struct reader *reader, const struct setting *setting, struct slice text,
                        enum config_quotes quotes)
 {
@@ -246,12 +247,13 @@ static enum status set(struct reader *reader, const struct setting *setting, str
     return status;
 }
 
-/* Is the next line's entry inside @text? Then the quotation mark at its end is missing. */
+/* True if a later line of the quoted @text starts an entry, which means that the closing
+ * quotation mark is missing. */
 static bool has_entry(struct slice text)
 {
     struct slice line;
 
-    (void)saved_text_next_line(&text, &line); /* That of the value itself. */
+    (void)saved_text_next_line(&text, &line); /* Skip the line on which the value starts. */
     for (; text.size > 0; (void)saved_text_next_line(&text, &line)) {
         skip_blanks(&text);
         if (begins_entry(text)) {
@@ -278,7 +280,7 @@ static enum status take_quoted(struct reader *reader, const struct setting *sett
                quote == '"' ? CONFIG_QUOTES_DOUBLE : CONFIG_QUOTES_SINGLE);
 }
 
-/* What word processors make of quotation marks. */
+/* True if @text starts with a typographic quotation mark, as word processors insert them. */
 static bool has_typographic_quote(struct slice text)
 {
     static const char *const marks[] = {"\xe2\x80\x9c", "\xe2\x80\x9d", "\xe2\x80\x9e",
@@ -293,8 +295,8 @@ static bool has_typographic_quote(struct slice text)
     return false;
 }
 
-/* The end of the word at the start of @text: a blank, the end of the line, or a comment that
- * follows without a blank, except in URLs. */
+/* The size of the word at the start of @text. A word ends at a blank, at the end of the line,
+ * or, except in URLs, at a directly attached comment, which sets *@has_comment. */
 static size_t measure_word(struct slice text, bool *has_comment)
 {
     bool is_url = false;
@@ -315,7 +317,8 @@ static size_t measure_word(struct slice text, bool *has_comment)
     return i;
 }
 
-/* Up to the last word that belongs to it. In a list of nodes, NAME= is no entry. */
+/* The size of the unquoted value at the start of @text, through its last word. In a list of
+ * nodes (@is_nodes), NAME= does not start a new entry. */
 static size_t measure_value(struct slice text, bool is_nodes, bool *has_comment)
 {
     struct slice rest = text;
@@ -332,7 +335,7 @@ static size_t measure_value(struct slice text, bool is_nodes, bool *has_comment)
     return size;
 }
 
-/* What ends an entry in other languages. */
+/* An entry may end with ";" or ",", as in other configuration languages. */
 static bool is_terminator(uint8_t c)
 {
     return c == ';' || c == ',';
@@ -346,7 +349,7 @@ static enum status take_unquoted(struct reader *reader, const struct setting *se
 
     value.size = measure_value(value, setting->kind == SETTING_NODES, &has_comment);
     has_end = value.size > 1 && is_terminator(value.data[value.size - 1]);
-    value.size -= has_end; /* take_terminator() goes over it. */
+    value.size -= has_end; /* take_terminator() consumes the terminator. */
     if (setting->kind == SETTING_PATH && (has_comment || has_end)) {
         return refuse(reader,
                       "%s: put the path in quotation marks, because it is ambiguous whether the "

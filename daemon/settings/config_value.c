@@ -7,7 +7,7 @@
 #define MAX_OCTAL_DIGITS 3
 #define MAX_HEX_DIGITS   2
 
-/* @inside is what stands between "${" and "}". */
+/* Expand a variable reference. @inside is the text between "${" and "}". */
 static void append_variable(struct slice inside, struct buffer *value, struct buffer *unset)
 {
     struct buffer copy = BUFFER_EMPTY;
@@ -45,7 +45,7 @@ static struct slice take_digits(struct slice *rest, int (*is_digit)(int), size_t
     return digits;
 }
 
-/* False: @digits are not a byte in this @base. */
+/* Append the byte that @digits encode in @base. Returns false if they do not encode a byte. */
 static bool append_number(struct slice digits, int base, struct buffer *value)
 {
     char text[MAX_OCTAL_DIGITS + 1] = "";
@@ -64,7 +64,7 @@ static bool append_number(struct slice digits, int base, struct buffer *value)
     return true;
 }
 
-/* Between double quotation marks. @rest begins after the backslash, and is not empty. */
+/* Decode an escape in a double-quoted value. @rest begins after the backslash, and is not empty. */
 static enum status take_escape(struct slice *rest, struct buffer *value, struct error *error)
 {
     static const char letters[] = "abefnrtv";

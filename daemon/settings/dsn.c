@@ -18,9 +18,9 @@
 struct parts {
     const char *scheme;
     const char *key;
-    const char *secret; /* Empty: none. */
-    const char *host;   /* With the port, if there is one. */
-    const char *prefix; /* Without slashes at its ends. */
+    const char *secret; /* Empty if the DSN has no secret. */
+    const char *host;   /* Includes the port, if there is one. */
+    const char *prefix; /* The path before the project, without leading or trailing slash. */
     const char *project;
 };
 
@@ -41,7 +41,7 @@ static const char *split_at(char *separator)
 
 static void split_location(char *location, struct parts *parts)
 {
-    size_t size = strcspn(location, "?#"); /* Old SDKs took options from a query. */
+    size_t size = strcspn(location, "?#"); /* Drop a query, where old SDKs took options. */
     char *first;
     char *last;
 
@@ -56,7 +56,7 @@ static void split_location(char *location, struct parts *parts)
     parts->prefix = first == last ? "" : split_at(first);
 }
 
-/* Returns what is wrong, or NULL. */
+/* Split @text into @parts in place. Returns an error message, or NULL on success. */
 static const char *split(char *text, struct parts *parts)
 {
     char *credentials;
@@ -130,10 +130,10 @@ enum status dsn_parse(const char *text, struct dsn *dsn, struct error *error)
     if (address_parse(slice_of_string(parts.host), ADDRESS_REMOTE,
                       strcmp(parts.scheme, "https") == 0 ? HTTPS_PORT : HTTP_PORT, &address,
                       error) != STATUS_OK) {
-        (void)error_prefix(error, "the DSN is not valid"); /* The status is known. */
+        (void)error_prefix(error, "the DSN is not valid"); /* We return our own status. */
         return STATUS_INVALID;
     }
-    /* Both fit, as they consist of parts of the DSN. */
+    /* Neither can be truncated: both buffers have room for the whole DSN and the fixed text. */
     (void)snprintf(dsn->url, sizeof dsn->url, "%s://%s/%s%sapi/%s/envelope/", parts.scheme,
                    address_format(&address, host), parts.prefix, parts.prefix[0] == '\0' ? "" : "/",
                    parts.project);

@@ -1,4 +1,4 @@
-/* A Sentry DSN: SCHEME://KEY[:SECRET]@HOST[:PORT][/PATH]/PROJECT. Pure. */
+/* Parses a Sentry DSN: SCHEME://KEY[:SECRET]@HOST[:PORT][/PATH]/PROJECT. Has no side effects. */
 #ifndef HOLDFAST_DAEMON_SENTRY_DSN_H
 #define HOLDFAST_DAEMON_SENTRY_DSN_H
 
@@ -7,11 +7,11 @@
 #define DSN_MAX_BYTES 1024u
 
 struct dsn {
-    char url[DSN_MAX_BYTES + 32];  /* Of the envelope endpoint. It does not contain the key. */
+    char url[DSN_MAX_BYTES + 32];  /* Sentry's envelope endpoint. Does not contain the key. */
     char auth[DSN_MAX_BYTES + 64]; /* The value of the header X-Sentry-Auth. */
 };
 
-/* STATUS_INVALID: @error gives the cause, and never the key or the secret. */
+/* On STATUS_INVALID, @error describes the cause, and never contains the key or the secret. */
 MUST_USE enum status dsn_parse(const char *text, struct dsn *dsn, struct error *error);
 
 #endif

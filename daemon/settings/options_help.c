@@ -1,11 +1,11 @@
-/* What --help prints, in 80 columns. */
+/* Prints the text of --help, wrapped at 80 columns. */
 #include <stdio.h>
 #include <string.h>
 
 #include "daemon/settings/options.h"
 #include "daemon/settings/setting.h"
 
-#define COLUMN 28 /* Where explanations begin. */
+#define COLUMN 28 /* The column at which descriptions begin. */
 #define WIDTH  80
 
 static void print_words(const char *text)
@@ -25,7 +25,7 @@ static void print_words(const char *text)
     (void)putchar('\n');
 }
 
-/* Two blanks stand between a flag and its explanation, or the end of the line. */
+/* If fewer than two spaces would follow the flag, its description starts on the next line. */
 static void print_flag(const char *flag, const char *text)
 {
     if (strlen(flag) + 4 > COLUMN) {

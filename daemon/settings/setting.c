@@ -185,7 +185,7 @@ static const struct setting settings[] = {
 
 _Static_assert(N_SETTINGS <= SETTINGS_MAX, "the callers' tables are too small");
 
-/* Each group reaches from its first setting to the first one of the next. */
+/* Each group extends from its first setting up to the first setting of the next group. */
 static const struct {
     const char *first;
     const char *title;
@@ -212,7 +212,7 @@ const char *setting_group_title(const struct setting *setting)
 
 const char *setting_variable(const char *name, char variable[SETTING_VARIABLE_BYTES])
 {
-    /* Names are short. */
+    /* Cannot be truncated: setting names are short. */
     (void)snprintf(variable, SETTING_VARIABLE_BYTES, SETTING_PREFIX "%s", name);
     for (char *c = variable; *c != '\0'; c++) {
         *c = *c == '-' ? '_' : (char)toupper((unsigned char)*c);
@@ -220,7 +220,7 @@ const char *setting_variable(const char *name, char variable[SETTING_VARIABLE_BY
     return variable;
 }
 
-/* --- Finding them --- */
+/* --- Looking up settings --- */
 
 const struct setting *setting_at(size_t i)
 {
@@ -268,7 +268,7 @@ const char *setting_suggest(struct slice name)
     return suggestion_best(&suggestion);
 }
 
-/* --- Their values --- */
+/* --- Parsing values --- */
 
 static void replace_text(char **place, const char *text)
 {
@@ -287,7 +287,7 @@ static enum status set_word(char **place, const char *text)
     return STATUS_OK;
 }
 
-/* The process may change its directory, and others are told of it. */
+/* Paths are made absolute, because they are passed to processes with other working directories. */
 static enum status set_path(char **place, const char *text, struct error *error)
 {
     char *absolute;
@@ -317,7 +317,7 @@ static enum status set_name(char **place, const char *text, struct error *error)
     return STATUS_OK;
 }
 
-/* @default_port is put where there is none. */
+/* Uses @default_port if @text has no port. */
 static enum status set_address(char **place, const char *text, uint16_t default_port,
                                struct error *error)
 {
@@ -332,7 +332,7 @@ static enum status set_address(char **place, const char *text, uint16_t default_
     return status;
 }
 
-/* The list is kept as it is given, once it is known to be one. */
+/* Validate the list of URLs, and store its text unchanged. */
 static enum status set_urls(char **place, const char *text, struct error *error)
 {
     struct address ignored[LIMIT_JOIN_ADDRESSES];
@@ -434,7 +434,7 @@ static enum status set_switch(bool *place, const char *text, struct error *error
     return error_set(error, STATUS_INVALID, "\"%s\" is not true or false", text);
 }
 
-/* The other spellings of a switch become "on" or "off". Any other word is refused later. */
+/* Map boolean spellings such as "yes" and "0" to "on" or "off". Other words are rejected later. */
 static const char *as_on_or_off(const char *text)
 {
     bool is_on;
@@ -500,14 +500,15 @@ static enum status set_trimmed(const struct setting *setting, void *place, const
     return STATUS_INVALID;
 }
 
-/* Does a blank at the end belong to the value? What a file or variable has of a line's end never
- * does. */
+/* True if @c is trimmed from both ends of a value. Line endings, which files and variables often
+ * carry, always are. Spaces and tabs are too, except in paths. */
 static bool is_around(const struct setting *setting, char c)
 {
     return c == '\r' || c == '\n' || (setting->kind != SETTING_PATH && (c == ' ' || c == '\t'));
 }
 
-/* "50" probably means 50G. "1" is the way to keep only the newest backups. */
+/* True if @size is a small number without a unit: "50" probably means 50G. "1" is exempt,
+ * because that is how users keep only the newest backups. */
 static bool lacks_unit(const char *size)
 {
     const double number = strtod(size, NULL);
@@ -546,7 +547,7 @@ void setting_clear(const struct setting *setting, struct options *options)
 {
     char **text;
 
-    if (setting->kind <= SETTING_URLS) { /* Those that are text. */
+    if (setting->kind <= SETTING_URLS) { /* These kinds are stored as strings. */
         text = (char **)(void *)((char *)options + setting->offset);
         free(*text);
         *text = NULL;

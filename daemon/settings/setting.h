@@ -1,5 +1,5 @@
-/* The settings of the daemon, one by one: a table with the name, kind, bounds, default and help of
- * each, and the one way in which a text becomes a value.
+/* The daemon's settings: a table with the name, kind, bounds, default and help text of each, and
+ * the single function that parses a setting's value from text.
  *
  * The flag --data-dir, the variable HOLDFAST_DATA_DIR and the file's key data-dir are one setting.
  * Used once, before threads start. */
@@ -11,11 +11,11 @@
 #include "base/core/slice.h"
 #include "daemon/settings/options.h"
 
-#define SETTINGS_MAX           64u /* More than there are. */
+#define SETTINGS_MAX           64u /* Upper bound on the number of settings. */
 #define SETTING_PREFIX         "HOLDFAST_"
 #define SETTING_VARIABLE_BYTES 64
 
-/* How values are written, for --help and docs/settings.md. */
+/* Describes the syntax of values, for --help and docs/settings.md. */
 #define SETTING_SYNTAX                                                                             \
     "A TIME is a duration such as 150ms, 30s, 5m, 2h, 7d or 1h30m. A plain number\n"               \
     "means seconds, except milliseconds for --election-timeout, --heartbeat and\n"                 \
@@ -26,13 +26,13 @@
 
 enum setting_kind {
     SETTING_TEXT,
-    SETTING_WORD, /* In lower case, whatever was written. */
-    SETTING_PATH, /* Absolute, whatever was written. */
+    SETTING_WORD, /* Converted to lower case. */
+    SETTING_PATH, /* Converted to an absolute path. */
     SETTING_NAME,
     SETTING_ADDRESS,
-    SETTING_NODES, /* NAME=HOST:PORT of several, see raft/members/bootstrap.h. */
-    SETTING_DSN,   /* Of Sentry. An empty one unsets it. */
-    SETTING_URLS,  /* Of members' APIs. */
+    SETTING_NODES, /* A list of NAME=HOST:PORT; see raft/model/initial_cluster.h. */
+    SETTING_DSN,   /* A Sentry DSN. An empty value unsets it. */
+    SETTING_URLS,  /* A list of members' API URLs. */
     SETTING_COUNT,
     SETTING_DURATION,
     SETTING_SIZE,
@@ -44,35 +44,37 @@ enum setting_kind {
 struct setting {
     const char *name;
     enum setting_kind kind;
-    size_t offset;        /* In struct options. */
-    const char *fallback; /* The default, as text; NULL: not set. */
-    uint64_t least;       /* SETTING_ADDRESS: the port if none is given. */
+    size_t offset;        /* The offset of the value's field in struct options. */
+    const char *fallback; /* The default, as text; NULL if there is none. */
+    uint64_t least;       /* The minimum; for SETTING_ADDRESS, the default port. */
     uint64_t most;
-    uint64_t unit_ms; /* SETTING_DURATION: what a number alone counts, and the field, too. */
+    uint64_t unit_ms; /* For SETTING_DURATION: the unit of a bare number and of the field. */
     const char *placeholder;
     const char *help;
 };
 
-/* The @i-th of the table; NULL behind the last. */
+/* Returns the setting at index @i, or NULL if @i is past the end of the table. */
 const struct setting *setting_at(size_t i);
 
-/* The title of the group that begins with @setting; NULL: it continues a group. */
+/* The title of the group that begins with @setting, or NULL if @setting does not begin a group. */
 const char *setting_group_title(const struct setting *setting);
 
-/* HOLDFAST_DATA_DIR for the @name data-dir. Returns @variable. */
+/* Write the environment variable for @name, such as HOLDFAST_DATA_DIR for data-dir, to
+ * @variable. Returns @variable. */
 const char *setting_variable(const char *name, char variable[SETTING_VARIABLE_BYTES]);
 
-/* The setting that is called so, in any letter case, with "-" or "_"; NULL: there is none. */
+/* Find a setting by name, ignoring case and treating "_" as "-". Returns NULL if there is none. */
 const struct setting *setting_find(struct slice name);
-/* The name that is closest to @name, which may be that of a variable; NULL if none is close. */
+/* The setting name closest to @name, which may be an environment variable; NULL if none is
+ * close. */
 const char *setting_suggest(struct slice name);
 
-/* Give the setting the value that @text stands for; @error does not say where it came from.
- * STATUS_INVALID, with nothing changed. */
+/* Parse @text and store it as the setting's value. On STATUS_INVALID, the value is unchanged,
+ * and @error does not name the flag, variable or file that @text came from. */
 MUST_USE enum status setting_set(const struct setting *setting, struct options *options,
                                  const char *text, struct error *error);
 
-/* Release the value, if it has memory. */
+/* Free the setting's value, if it is a string. */
 void setting_clear(const struct setting *setting, struct options *options);
 
 #endif
