@@ -5,8 +5,7 @@
  *    state already has a task for it, the read is skipped and step 2 follows.
  * 2. If there is work, the poll is submitted to the Raft log, which assigns each task to one
  *    instance.
- * 3. Otherwise it waits with the agent's other polls (polls.c) until it can continue with step
- *    2. */
+ * 3. Otherwise it waits with the agent's other polls (polls.c) until there is work for step 2. */
 #include "api/access/access.h"
 #include "api/dispatch/write.h"
 #include "api/input/conditions.h"
