@@ -5,12 +5,12 @@ static void track_peak(struct disk_room *room, const struct disk_usage *usage)
     const struct disk_usage *last = &room->last;
 
     if (last->file_bytes == 0) {
-        room->peak_bytes = usage->file_bytes; /* Data may have been deleted before the start. */
+        room->peak_bytes = usage->file_bytes; /* Data may have been deleted before startup. */
     } else if (usage->used_bytes > last->used_bytes && usage->file_bytes > last->file_bytes) {
         room->grown_bytes += usage->file_bytes - last->file_bytes;
     }
-    /* A large value needs consecutive pages. If the file keeps growing, the freed ones do not help.
-     */
+    /* Reset the peak when the state reaches it, or when the file keeps growing anyway: large values
+     * need consecutive pages, so the freed pages may be unusable. */
     if (usage->used_bytes >= room->peak_bytes || room->grown_bytes > room->floor_bytes / 4) {
         room->peak_bytes = usage->used_bytes;
         room->grown_bytes = 0;

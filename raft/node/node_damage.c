@@ -1,6 +1,6 @@
-/* A node's part in repairs (raft/repair): it writes the marks, reports a finished repair, and keeps
- * the files up to date that it needs after its disk was damaged. Those are the current members in
- * its identity, its doubt, and how far it has seen the others. */
+/* Connects the node to raft/repair: writes the marker files, reports a finished repair, and updates
+ * the files that are needed after disk damage. These hold the current members (in the identity
+ * file), the doubt, and the "sightings": the highest log index seen on each other member. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -12,11 +12,12 @@
 #include "raft/node/node_private.h"
 #include "storage/schema/feature.h"
 
-#define SAVE_MS 1000U /* Between two saves of the sightings. */
-/* A read error may be temporary, and the member may have no other donor. */
+#define SAVE_MS 1000U /* Interval between writes of raft/seen. */
+/* How long to refuse snapshots after a read error. The pause is limited because the error may be
+ * transient, and the receiving member may have no other donor. */
 #define READ_ERROR_PAUSE_MS 60000U
 
-/* --- Marks --- */
+/* --- Marker files --- */
 
 enum data_part node_exit_part(enum node_exit why)
 {
@@ -28,7 +29,7 @@ enum data_part node_exit_part(enum node_exit why)
 
 static unsigned stored_level(struct node *node)
 {
-    struct identity_cluster *cluster = memory_new(sizeof *cluster); /* Large for a stack. */
+    struct identity_cluster *cluster = memory_new(sizeof *cluster); /* Too large for the stack. */
     unsigned level;
 
     identity_stored_cluster(node->directory, cluster);
@@ -37,7 +38,8 @@ static unsigned stored_level(struct node *node)
     return level;
 }
 
-/* Release 0.5.0 would ignore the mark "diverged", and can return below feature level 6. */
+/* Below feature level 6, a differing state is marked "damaged" instead of "diverged", because the
+ * node can still be downgraded to release 0.5.0, which ignores "diverged". */
 enum node_exit node_mark_exit(struct node *node, enum node_exit why, const struct error *error)
 {
     const char *name = IDENTITY_DAMAGED;
@@ -54,19 +56,20 @@ enum node_exit node_mark_exit(struct node *node, enum node_exit why, const struc
     }
     if (identity_write_mark(node->data_directory, name, error->text, part, &failure) != STATUS_OK) {
         log_error("node", "could not mark the data directory: %s", failure.text);
-        return why == NODE_EXIT_DIFFERS ? NODE_EXIT_DIVERGED : why; /* It must not restart. */
+        /* Without the marker the node must not restart itself, as NODE_EXIT_DIFFERS would. */
+        return why == NODE_EXIT_DIFFERS ? NODE_EXIT_DIVERGED : why;
     }
     return why;
 }
 
-/* --- Sightings --- */
+/* --- The file raft/seen --- */
 
 static char *sightings_path(const struct node *node)
 {
     return files_join(identity_raft_directory(node->directory), "/seen");
 }
 
-/* Without them, this node only cannot tell another that it was reverted. */
+/* Failure is not fatal: this node then merely cannot detect that another member was rolled back. */
 static void load_sightings(const struct node *node, struct sightings *sightings)
 {
     char *path = sightings_path(node);
@@ -113,12 +116,13 @@ enum status node_load_notes(struct node *node, struct error *error)
     return identity_load_mark(node->data_directory, IDENTITY_DOUBT, &node->doubt_mark, error);
 }
 
-/* Opening the log may have begun a doubt. */
+/* Reads the file "doubt" again, because opening the log may have created it. */
 void node_load_condition(const struct node *node, struct condition_start *start)
 {
     start->level = identity_cluster_knows_damage(&node->remembered) ? node->remembered.level : 0;
     if (!identity_read_mark(node->data_directory, IDENTITY_DOUBT, start->reason)) {
-        memcpy(start->reason, node->doubt_mark.reason, sizeof start->reason); /* Or "". */
+        /* Fall back to the reason that was loaded at startup, which may be empty. */
+        memcpy(start->reason, node->doubt_mark.reason, sizeof start->reason);
     }
     start->is_refilling = node->doubt_mark.part == DATA_PART_LOG;
     start->sightings = node->old_sightings;
@@ -139,7 +143,7 @@ void node_store_doubt(void *data, const char *reason)
     }
 }
 
-/* Only the disk's word that it is gone counts, and no error. */
+/* True only if the file "doubt" certainly does not exist. A read error returns false. */
 static bool was_doubt_deleted(const struct node *node)
 {
     struct data_mark mark;
@@ -171,7 +175,8 @@ static void on_reported(struct message *message)
     atomic_store(&node->has_reported, node->repair_report.base.status == STATUS_OK);
 }
 
-/* The damaged state may have written wrong rows to the mirror, which this has copied again. */
+/* After a state repair, submit OPERATION_MEMBER_DAMAGED. This makes the mirror copy all data again,
+ * because the damaged state may have written wrong rows to it. */
 static void report_repair(struct node *node)
 {
     struct operation operation = {.kind = OPERATION_MEMBER_DAMAGED,
@@ -194,7 +199,7 @@ static void report_repair(struct node *node)
 static void describe_progress(void *data, struct plan_progress *progress, uint64_t *time_ms)
 {
     struct node *node = data;
-    struct node_status *status = memory_new(sizeof *status); /* Large for a stack. */
+    struct node_status *status = memory_new(sizeof *status); /* Too large for the stack. */
 
     node_status(node, status);
     progress->is_whole = status->causes == 0 && !status->trouble.is_in_doubt &&
@@ -210,12 +215,13 @@ static void forget_damage(void *data)
     atomic_store(&((struct node *)data)->has_forgotten_damage, true);
 }
 
-/* The images thread calls it at most once, because it makes no snapshot afterwards. */
+/* The images thread calls this at most once, because it writes no more snapshots afterwards. */
 void node_postpone_damage(void *data, const char *what)
 {
     struct node *node = data;
 
-    (void)error_set(&node->postponed, STATUS_CORRUPT, "the state is damaged: %s", what); /* Kept. */
+    /* Only stores the error; node_watch_damage() reports it. */
+    (void)error_set(&node->postponed, STATUS_CORRUPT, "the state is damaged: %s", what);
     atomic_store(&node->has_postponed, true);
 }
 
@@ -267,7 +273,7 @@ void node_watch_damage(struct node *node)
 
 /* --- The current members --- */
 
-/* False: the status does not show them all yet. */
+/* Fill in @cluster from @status. Returns false if @status lacks this node or a member's name. */
 static bool describe_cluster(const struct node_status *status, struct identity_cluster *cluster)
 {
     bool has_self = false;
@@ -288,7 +294,7 @@ static bool describe_cluster(const struct node_status *status, struct identity_c
         cluster->n_members++;
         peer->member.id = member->id;
         peer->role = member->role;
-        /* All fit. */
+        /* Cannot be truncated. */
         (void)snprintf(peer->member.name, sizeof peer->member.name, "%s", member->name);
         (void)snprintf(peer->member.peer_address, sizeof peer->member.peer_address, "%s",
                        member->peer_address);
@@ -306,7 +312,7 @@ static enum status save_cluster(struct node *node, struct error *error)
     enum status saved = STATUS_OK;
 
     node_status(node, status);
-    /* During a repair, the state or the log passes through the cluster's past. */
+    /* Do not save during a repair, because the state or the log then replays old memberships. */
     if (status->feature_level >= FEATURE_LEVEL_DAMAGE &&
         status->feature_level >= node->remembered.level && !status->trouble.is_repairing &&
         (status->causes & NODE_CAUSE_DAMAGED) == 0 && describe_cluster(status, cluster)) {
@@ -331,6 +337,6 @@ void node_save_for_damage(struct node *node, bool is_last)
         status = terms_file_save(node->terms_file, &error);
     }
     if (status != STATUS_OK && log_reminder_is_due(&node->save_reminder, true, now_ms)) {
-        log_warn("node", "%s", error.text); /* The next look tries again. */
+        log_warn("node", "%s", error.text); /* The watcher's next iteration retries. */
     }
 }

@@ -1,5 +1,5 @@
-/* Who this node is: its data directory, the keys that it shares with the others, and whether the
- * settings are for its cluster. All before its thread starts. */
+/* Opens the node's data directory and the cluster's shared keys, and checks that the settings match
+ * the directory's cluster. Runs before the consensus thread starts. */
 #include "raft/node/node_private.h"
 
 #include <stdlib.h>
@@ -29,7 +29,7 @@ static void list_join_addresses(struct node *node)
     buffer_append_byte(&node->join_addresses, 0);
 }
 
-/* A directory without a cluster needs to hear where it finds one. */
+/* If the directory belongs to no cluster yet, the settings must say how to form or join one. */
 static enum status check_settings(const struct node *node, struct error *error)
 {
     const char *list = node->options.initial_cluster;
@@ -38,7 +38,7 @@ static enum status check_settings(const struct node *node, struct error *error)
         return STATUS_OK;
     }
     if (node->identity.stage == IDENTITY_PENDING && node->identity.is_joining) {
-        return STATUS_OK; /* It goes on with that, whatever the settings say. */
+        return STATUS_OK; /* An interrupted join resumes, regardless of the settings. */
     }
     if (node->identity.stage == IDENTITY_PENDING && list == NULL) {
         return error_set(
@@ -71,7 +71,7 @@ enum status node_open_identity(struct node *node, struct error *error)
 
 /* --- The initial cluster --- */
 
-/* Those who are members now; the list may have been written anew. */
+/* Compare --initial-cluster with the current members, since the operator may have updated it. */
 static enum status compare_with_table(struct node *node, enum initial_cluster_fit *fit,
                                       struct error *error)
 {
@@ -98,8 +98,9 @@ static enum status compare_with_table(struct node *node, enum initial_cluster_fi
     return status;
 }
 
-/* A member needs no list. One that names others than today's members is old; one that names none of
- * them is of another cluster than the directory. */
+/* A member does not need --initial-cluster. A list that differs from the current members is
+ * stale and causes a warning. A list that names none of them is for another cluster, and is an
+ * error. */
 enum status node_check_initial_cluster(struct node *node, struct error *error)
 {
     const struct identity *identity = &node->identity;
@@ -132,7 +133,7 @@ enum status node_check_initial_cluster(struct node *node, struct error *error)
 
 /* --- Keys --- */
 
-/* An invitation is of use until the authority has come. */
+/* Read --invitation, which only an empty node without the cluster's keys needs. */
 static enum status read_invitation(struct node *node, struct error *error)
 {
     enum status status;
@@ -141,7 +142,7 @@ static enum status read_invitation(struct node *node, struct error *error)
         peer_keys_exist(&node->keys)) {
         return STATUS_OK;
     }
-    CHECK(node->authority != NULL); /* It needs a place. */
+    CHECK(node->authority != NULL); /* The received keys need a file to be stored in. */
     status = invitation_read(node->options.invitation, node->name, node_wall_ms() / 1000,
                              &node->keys.invitation, error);
     return status == STATUS_OK ? STATUS_OK : error_prefix(error, "--invitation");

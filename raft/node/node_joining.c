@@ -13,8 +13,8 @@ const struct identity *node_current_identity(const struct node *node)
 
 /* --- Joining --- */
 
-/* The keys of the cluster come before the place in it: a node that has them goes on without its
- * invitation. */
+/* Store the cluster's keys if the offer carries them. They must be persisted before the new
+ * identity, because after a restart the node continues with the keys instead of its invitation. */
 static enum status take_authority(struct node *node, const struct frame *request,
                                   const struct channel *channel, struct error *error)
 {
@@ -30,11 +30,11 @@ static enum status take_authority(struct node *node, const struct frame *request
     }
     status = authority_file_store(node->authority_path, authority, error);
     authority_release(authority);
-    authority_file_look(node->authority); /* The watcher, who does this later, has not begun. */
+    authority_file_look(node->authority); /* Load the keys now: the watcher is not running yet. */
     return status;
 }
 
-/* A leader offers this node a place in its cluster. */
+/* Handle a leader's offer to join its cluster. Returns false to close the connection. */
 static bool on_offer(struct node *node, const struct frame *request, struct channel *channel)
 {
     const struct frame_join_offer *offer = &request->join_offer;
@@ -44,7 +44,7 @@ static bool on_offer(struct node *node, const struct frame *request, struct chan
     struct error error = {.text = ""};
 
     if (node->is_leaving) {
-        return false; /* It would become a member that never runs. */
+        return false; /* A node that is shutting down would become a member that never runs. */
     }
     answer.join_answer.reason = joining_judge(own, node->options.joins && node->forming == NULL,
                                               offer, node_wall_ms(), &next, &error);
@@ -66,7 +66,7 @@ static bool on_offer(struct node *node, const struct frame *request, struct chan
     return channel_send(channel, &answer) == STATUS_OK;
 }
 
-/* The first entries are on this node's disk: from now on, a log that is missing is a lost one. */
+/* Finish the join once the first entries are persisted. From now on, a missing log is data loss. */
 static enum status become_member(struct node *node, struct error *error)
 {
     struct identity next = node->identity;
@@ -113,7 +113,7 @@ static void on_formed(void *data)
     forming_close(node->forming);
     node->forming = NULL;
     node->has_formed = true;
-    atomic_store(&node->owns_drain, true); /* There was no earlier process. */
+    atomic_store(&node->owns_drain, true); /* No earlier process can have left a drain. */
     if (node_take_part(node, &error) != STATUS_OK) {
         node_exit_with(node, node_exit_of(error.status), &error);
     }
@@ -137,17 +137,17 @@ static void on_forming_failed(void *data, const struct error *error)
     node_exit_with(node, is_lost ? NODE_EXIT_REMOVED : NODE_EXIT_RESTART, &copy);
 }
 
-/* --- Visitors --- */
+/* --- Incoming connections for forming or joining --- */
 
 bool node_on_bootstrap_hello(void *data, const struct frame_hello *hello)
 {
     struct node *node = data;
 
     if (hello->purpose == PURPOSE_JOIN) {
-        return true; /* Who this is may be known; what is offered is looked at. */
+        return true; /* Any caller may learn this node's identity; on_offer() validates offers. */
     }
 
-    /* A member answers who it is; that is all that the other needs. */
+    /* If this node is not forming a cluster, the caller only needs its identity in the reply. */
     return node->forming == NULL || forming_heard(node->forming, hello);
 }
 
@@ -163,20 +163,21 @@ bool node_on_bootstrap_request(void *data, const struct frame_hello *hello,
     return node->forming != NULL && forming_asked(node->forming, hello, request, channel);
 }
 
-/* --- Beginning --- */
+/* --- Startup --- */
 
-/* Does the initial cluster name this node? */
+/* True if --initial-cluster lists this node, or is malformed. */
 static bool is_listed(const struct node *node)
 {
     char ignored[LIMIT_ADDRESS_BYTES + 1];
 
-    /* A list that is malformed is told of when the cluster is to be formed. */
+    /* A malformed list counts as listing this node, so that forming_open() reports the error. */
     return node->options.initial_cluster != NULL &&
            initial_cluster_find_address(node->options.initial_cluster, node->name, ignored, NULL) !=
                STATUS_NOT_FOUND;
 }
 
-/* A log that does not fit what is known of it is damaged: the directory is this node's own. */
+/* Start with an existing identity. The directory is known to belong to this node, so
+ * STATUS_MISMATCH from the log means damage, and becomes STATUS_CORRUPT. */
 static enum status take_part_again(struct node *node, struct error *error)
 {
     enum status status = node_take_part(node, error);

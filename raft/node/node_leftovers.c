@@ -14,9 +14,10 @@
 #include "storage/archive/archiver/archive.h"
 #include "storage/archive/retention/unused.h"
 
-#define TURN_MS        2000U /* A warning also depends on cluster time and on the archivers. */
-#define LOOK_MS        3600000U
-#define LOOK_WARNED_MS 60000U /* So that a warning ends soon after its remedy. */
+#define TURN_MS 2000U /* Update interval: warnings depend on cluster time and archivers. */
+#define LOOK_MS 3600000U
+/* Scan interval while a warning is active, so that it ends soon after the cause is fixed. */
+#define LOOK_WARNED_MS 60000U
 
 struct leftovers {
     struct node *node;
@@ -25,9 +26,9 @@ struct leftovers {
     pthread_cond_t wake;
     atomic_bool is_closing;
 
-    /* The thread's own. */
-    uint64_t looked_ms; /* 0: never. */
-    char *directory;    /* Of the local archive; NULL: there is none. */
+    /* Used only by the leftovers thread. */
+    uint64_t looked_ms; /* When the directories were last scanned; 0 if never. */
+    char *directory;    /* Path of the local archive; NULL if there is none. */
     struct unused_chain chain;
     struct archiver_status archivers[ARCHIVE_REPOSITORIES];
     size_t n_archivers;
@@ -125,7 +126,7 @@ static void append_advice(const struct leftovers *leftovers, struct buffer *text
 
 static void warn_of_chain(const struct leftovers *leftovers)
 {
-    /* The last day gives the archiver time to prune the chain of a removed member. */
+    /* The extra day gives the archiver time to prune the backups of a removed member. */
     const uint64_t kept_ms =
         applied_retention_ms(leftovers) + RETENTION_GRACE_MS + RETENTION_DAY_MS;
     const struct unused_chain *chain = &leftovers->chain;
@@ -168,12 +169,13 @@ static void take_turn(struct leftovers *leftovers)
     warn_of_chain(leftovers);
 }
 
-/* False: the thread is to end. */
+/* Sleep for up to TURN_MS. Returns false if the thread must exit. */
 static bool rest(struct leftovers *leftovers)
 {
     CHECK(pthread_mutex_lock(&leftovers->mutex) == 0);
     if (!is_closing(leftovers)) {
-        (void)clock_condition_wait_ms(&leftovers->wake, &leftovers->mutex, TURN_MS); /* Or less. */
+        /* An early wake-up is harmless. */
+        (void)clock_condition_wait_ms(&leftovers->wake, &leftovers->mutex, TURN_MS);
     }
     CHECK(pthread_mutex_unlock(&leftovers->mutex) == 0);
     return !is_closing(leftovers);

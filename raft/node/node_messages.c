@@ -1,5 +1,5 @@
-/* What libraft says to members that are reached by an encrypted connection travels among the frames
- * there. Others it writes to itself (transport.h). */
+/* Carries libraft's messages as frames on encrypted peer connections. On plain connections, libraft
+ * writes its messages itself (transport.h). */
 #include "raft/node/node_private.h"
 
 #include "base/os/log.h"
@@ -7,7 +7,7 @@
 #include "raft/model/member_name.h"
 #include "raft/seam/messages.h"
 
-/* Behind so much, log entries would keep all that is said to this member waiting. */
+/* Drop log entries above this queue size, so that they do not delay all other frames to a peer. */
 #define MOST_QUEUED_BYTES (8u << 20)
 
 static bool brings_entries(const struct raft_message *message)
@@ -43,7 +43,7 @@ enum seam_route node_send_message(void *data, const struct raft_message *message
         }
     }
     if (brings_entries(message)) {
-        peers_flush(node->peers); /* Next, the entry goes to this node's own disk (seam_io.c). */
+        peers_flush(node->peers); /* Send now, before the local disk write (seam_io.c). */
     }
     return SEAM_ROUTE_TAKEN;
 }
@@ -54,7 +54,7 @@ void node_take_message(struct node *node, uint64_t peer, struct slice bytes)
     char address[HEX_NUMBER_BYTES];
 
     if (node->agreement == NULL) {
-        return; /* It comes again. */
+        return; /* Dropping is safe: Raft retries. */
     }
     if (message_decode(bytes, &message) != STATUS_OK) {
         log_warn("peer", "a member sent a message that this node cannot read peer=%s",

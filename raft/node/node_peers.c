@@ -1,5 +1,5 @@
-/* Connects the peers with the rest of the node: who is dialled, and where frames and connections
- * go. */
+/* Connects the peer layer to the rest of the node: selects the members to dial, and routes incoming
+ * frames and connections. */
 #include "raft/node/node_private.h"
 
 #include <stdlib.h>
@@ -35,7 +35,8 @@ bool node_look_up(void *data, uint64_t id, char address[LIMIT_ADDRESS_BYTES + 1]
     return members_address(node->members, id, address);
 }
 
-/* With a leader, the member table is current, and the settings may be years old. */
+/* Use suggested addresses only while there is no leader. With a leader, the member table is
+ * current, whereas addresses from the settings may be years old. */
 static bool on_suggest(void *data, uint64_t id, char address[LIMIT_ADDRESS_BYTES + 1])
 {
     const struct node *node = data;
@@ -120,7 +121,7 @@ static void on_raft_connection(void *data, uint64_t peer, int fd)
     struct node *node = data;
 
     if (node->transport == NULL) {
-        (void)close(fd); /* The peer tries again. */
+        (void)close(fd); /* The peer retries. */
         return;
     }
     transport_accept(node->transport, peer, fd);
@@ -131,7 +132,7 @@ static void on_bulk_connection(void *data, uint64_t peer, struct tls_socket *soc
     struct node *node = data;
 
     if (node->transfer == NULL || !agreement_allows_peer(node->agreement, peer, false)) {
-        tls_socket_close(socket); /* The peer tries again. */
+        tls_socket_close(socket); /* The peer retries. */
         return;
     }
     state_transfer_accept(node->transfer, peer, socket);
@@ -145,7 +146,8 @@ void node_update_peers(struct node *node)
     peers_set(node->peers, ids, n_ids);
 }
 
-/* It may lead, and have what this node needs to know of it. */
+/* Accept a node that is not in the member table yet. It may be the leader, whose log has the
+ * entries that add it to the table. */
 static bool on_stranger(void *data, const struct frame_hello *hello)
 {
     struct node *node = data;
@@ -225,8 +227,8 @@ enum status node_open_peers(struct node *node, struct error *error)
     return peers_open(&node->loop, &options, &node->peers, error);
 }
 
-/* One that was removed is told so when it is out of the configuration for good, not before: until
- * then, it may be needed. */
+/* Pass the Raft configuration to the member list only once it is committed. A removed member must
+ * not be notified earlier, because the cluster may still need it until then. */
 static void update_configuration(struct node *node)
 {
     struct seam_configuration *configuration;

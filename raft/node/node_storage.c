@@ -16,7 +16,8 @@ static bool has_archive(const struct node_storage *storage)
            !archive_is_off(storage->options.settings->archive);
 }
 
-/* The journal, images and the archive leave more free than the cluster's own alarm wants. */
+/* Disk space that the journal, snapshots and the archive leave free: twice the floor below which
+ * the cluster rejects writes. */
 static uint64_t reserve_bytes(const struct node_storage *storage)
 {
     return 2 * storage->options.settings->free_disk_floor_bytes;
@@ -32,9 +33,9 @@ static uint64_t temporary_bytes(const struct node_storage *storage)
     return image_spools_disk_bytes(storage->spools) + image_spools_disk_bytes(storage->exports);
 }
 
-/* Snapshots and exports never cause backups or journal entries to be removed, except shortly before
- * writes would be rejected. One of each can together take a little more than the reserve's upper
- * half, so the limit is below the floor. */
+/* Count snapshot and export files as free space, so that they cause no backups or journal entries
+ * to be deleted, except shortly before writes would be rejected. That cutoff is below the floor,
+ * because one snapshot and one export together can use slightly more than half of the reserve. */
 static uint64_t count_for_reserve(void *data, uint64_t free_bytes)
 {
     const struct node_storage *storage = data;
@@ -44,7 +45,7 @@ static uint64_t count_for_reserve(void *data, uint64_t free_bytes)
     return free_bytes + at_most(bytes, floor / 4) < floor ? 0 : bytes;
 }
 
-/* Half of the floor always remains for the log and the state. */
+/* Counts at most half of the floor, so that the other half stays free for the log and the state. */
 uint64_t node_storage_count_for_floor(void *data, uint64_t free_bytes)
 {
     const struct node_storage *storage = data;
@@ -68,7 +69,7 @@ static enum status open_journal(struct node_storage *storage, struct error *erro
     return journal_open(&options, &storage->journal, error);
 }
 
-/* Images and exports are made where the state lies. */
+/* Set up the writers of snapshot files and export files, which share one directory. */
 static enum status open_spools(struct node_storage *storage, struct error *error)
 {
     struct image_spools_options options = {
@@ -83,7 +84,7 @@ static enum status open_spools(struct node_storage *storage, struct error *error
     enum status status = image_spools_open(&options, &storage->spools, error);
 
     options.has_exports = true;
-    options.is_urgent = NULL; /* No member waits for them. */
+    options.is_urgent = NULL; /* Exports are never urgent: no member waits for them. */
     return status == STATUS_OK ? image_spools_open(&options, &storage->exports, error) : status;
 }
 
@@ -93,7 +94,8 @@ static enum status open_store(struct node_storage *storage, const struct store_o
     enum status status = store_open(options, &storage->store, error);
     bool was_scrubbed;
 
-    /* After a fault in a snapshot, the scrub would only meet the same page. */
+    /* Skip the startup scrub after a fault in a snapshot, because it would hit the same bad
+     * page. */
     return status == STATUS_OK && storage->options.settings->scrub_interval_s > 0 &&
                    storage->options.settings->snapshot_fault == SNAPSHOT_FAULT_NONE
                ? scrub_if_small(storage->store, &was_scrubbed, error)
@@ -228,7 +230,8 @@ void node_storage_close(struct node_storage *storage)
     mirror_close(storage->mirror);
     archive_close(storage->archive);
     journal_close(storage->journal);
-    image_spools_close(storage->exports); /* The archive and the journal ask for their size. */
+    /* Close the spools after the archive and the journal, which query their size. */
+    image_spools_close(storage->exports);
     image_spools_close(storage->spools);
     rates_free(storage->rates);
     store_close(storage->store);

@@ -3,14 +3,14 @@
 
 #include "storage/schema/feature.h"
 
-/* Reports must not delay what else goes to a member that reads slowly. */
+/* Drop survey frames above this queue size, so they do not delay other frames to a slow peer. */
 #define MOST_QUEUED_BYTES (1U << 20)
 
 static bool on_send(void *data, uint64_t peer, const struct frame *frame)
 {
     struct node *node = data;
 
-    /* An earlier program closes the connection on this frame. */
+    /* Older versions close the connection when they receive this frame type. */
     if (frame->type == FRAME_SURVEY_ASK &&
         (node->agreement == NULL ||
          !agreement_peer_knows(node->agreement, peer, FEATURE_LEVEL_SURVEYS))) {

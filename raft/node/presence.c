@@ -17,7 +17,7 @@ struct watched {
     char *path;
     unsigned number;
     int fd;
-    bool has_links; /* Its file system counts them. */
+    bool has_links; /* The file system reports a link count for this file. */
 };
 
 struct presence {
@@ -51,8 +51,8 @@ struct presence *presence_open(const char *const paths[])
     return opened;
 }
 
-/* By its path alone, one that was put in its place would be taken for it; by its links alone, one
- * that NFS has only renamed. An error of the disk says neither. */
+/* Check both the path and the link count. The path alone misses a replaced file, and the link
+ * count alone misses a deleted file that NFS has only renamed. An I/O error is not a deletion. */
 static bool is_gone(const struct watched *file)
 {
     return (access(file->path, F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR)) ||
@@ -82,7 +82,7 @@ void presence_close(struct presence *presence)
     }
     for (unsigned i = 0; i < presence->n; i++) {
         free(presence->files[i].path);
-        (void)close(presence->files[i].fd); /* Nothing was written through it. */
+        (void)close(presence->files[i].fd); /* O_PATH descriptor: nothing was written. */
     }
     free(presence);
 }

@@ -1,7 +1,7 @@
-/* Are the files that this node works with still in its data directory?
+/* Detects that files which this node uses were deleted from its data directory.
  *
- * A process goes on writing to files that were deleted, and what it confirms then is gone when it
- * ends. One thread at a time. */
+ * A process can keep writing to a deleted file, but the writes that it then acknowledges are lost
+ * when it exits. Not thread-safe. */
 #ifndef HOLDFAST_RAFT_PRESENCE_H
 #define HOLDFAST_RAFT_PRESENCE_H
 
@@ -9,12 +9,12 @@
 
 struct presence;
 
-/* Watch these files, which exist, and stay the same until the node ends; the list ends with NULL.
- * One that cannot be opened is not watched. */
+/* Watch the files in the NULL-terminated list @paths. They must exist, and the node must never
+ * replace them. A file that cannot be opened is not watched. */
 struct presence *presence_open(const char *const paths[]);
 
-/* STATUS_NOT_FOUND: one was removed, or is another file now; with what to do. *@number is its place
- * in the list. */
+/* Returns STATUS_NOT_FOUND if a watched file was removed or replaced. *@number is then its index in
+ * the list, and @error includes advice for the operator. */
 MUST_USE enum status presence_check(const struct presence *presence, unsigned *number,
                                     struct error *error);
 

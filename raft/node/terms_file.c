@@ -12,9 +12,9 @@
 struct terms_file {
     char *path;
     const char *cluster_id;
-    uint64_t saved_term; /* The newest one that this process has written. */
+    uint64_t saved_term; /* The newest term that this process has written. */
     pthread_mutex_t mutex;
-    struct terms terms; /* Under the mutex. */
+    struct terms terms; /* Protected by the mutex. */
 };
 
 struct terms_file *terms_file_open(const char *directory, const char *cluster_id,
