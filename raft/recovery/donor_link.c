@@ -1,9 +1,10 @@
-/* 1. donor_link_set_donors() starts the timer.
- * 2. on_timer() dials the next donor; on_dialled() tells the owner.
- * 3. on_frame() passes on what the donor sends.
+/* A connection attempt runs as follows:
  *
- * What can go wrong: the donor cannot be reached, the connection breaks, or nothing arrives. The
- * owner is told, and decides when the next donor is tried. */
+ * 1. donor_link_set_donors() starts the timer.
+ * 2. on_timer() dials the next donor; on_dialled() calls the owner's on_connected().
+ * 3. on_frame() passes the donor's frames to the owner.
+ *
+ * After a failed dial, a broken connection or a timeout, on_failed() decides when to retry. */
 #include "raft/recovery/donor_link.h"
 
 #include <inttypes.h>
@@ -19,7 +20,7 @@
 
 struct donor_link {
     struct donor_link_options options;
-    uv_timer_t timer; /* For the next attempt, and to notice silence. */
+    uv_timer_t timer; /* Starts the next attempt, and detects a silent donor. */
     unsigned n_donors;
     struct state_donor donors[LIMIT_MEMBERS];
     unsigned turn;
@@ -104,7 +105,7 @@ static void on_timer(uv_timer_t *timer)
     uint64_t silent_ms = uv_now(link->options.loop) - link->heard_ms;
 
     if (link->dial != NULL) {
-        return; /* It has limits of its own. */
+        return; /* A dial in progress has its own timeouts. */
     }
     if (link->channel == NULL) {
         if (link->n_donors > 0) {
@@ -176,7 +177,7 @@ void donor_link_send(struct donor_link *link, const struct frame *frame)
 
 void donor_link_await(struct donor_link *link, uint64_t silence_ms)
 {
-    uv_update_time(link->options.loop); /* The owner may have waited for the disk. */
+    uv_update_time(link->options.loop); /* The owner may have blocked on disk I/O. */
     link->heard_ms = uv_now(link->options.loop);
     link->silence_ms = silence_ms;
     link->works_until_ms = 0;

@@ -1,9 +1,9 @@
-/* Decides what a receiver asks its next donor for: a full backup or a new snapshot.
+/* Decides whether a state transfer requests a full backup or a new snapshot from the next donor.
  *
  *   RECENT_BACKUP -> SNAPSHOT <-> ANY_BACKUP
  *
- * It moves on when all donors have refused. After IMAGE_CHOICE_BACKUPS backups were begun in vain,
- * it asks only for snapshots. Pure. */
+ * The source changes when all donors have refused the current one. After IMAGE_CHOICE_BACKUPS
+ * backup transfers were started without success, only snapshots are requested. No I/O. */
 #ifndef HOLDFAST_RAFT_IMAGE_CHOICE_H
 #define HOLDFAST_RAFT_IMAGE_CHOICE_H
 
@@ -11,7 +11,7 @@
 
 enum image_source { IMAGE_RECENT_BACKUP, IMAGE_SNAPSHOT, IMAGE_ANY_BACKUP };
 
-/* Zeroed, with the first source to try. */
+/* Initialize with zeros, and set source to the first source to try. */
 struct image_choice {
     enum image_source source;
     /* Private. */
@@ -19,10 +19,10 @@ struct image_choice {
     unsigned n_backups;
 };
 
-/* One of @n_donors donors could not send the current source. */
+/* Record that one of the @n_donors donors could not send the current source. */
 void image_choice_refused(struct image_choice *choice, unsigned n_donors);
 
-/* A donor has begun to send a backup. */
+/* Record that a donor has started to send a full backup. */
 void image_choice_began_backup(struct image_choice *choice);
 
 #endif

@@ -28,8 +28,7 @@ const struct identity_member *offline_members_find(const struct offline_members 
     return NULL;
 }
 
-/* The place of the member @id, which is made if need be; NULL: it was removed, or there is no room.
- */
+/* Find or add the slot of member @id. Returns NULL if it was removed, or the list is full. */
 static struct identity_member *place_of(struct offline_members *members, uint64_t id)
 {
     for (unsigned i = 0; i < members->n; i++) {
@@ -43,7 +42,7 @@ static struct identity_member *place_of(struct offline_members *members, uint64_
 
 static void copy_text(char *to, size_t size, struct slice text)
 {
-    size_t n = text.size < size ? text.size : size - 1; /* The state holds none that is longer. */
+    size_t n = text.size < size ? text.size : size - 1; /* Stored values always fit. */
 
     if (n > 0) {
         memcpy(to, text.data, n);
@@ -79,7 +78,7 @@ static void take_away(struct offline_members *members, uint64_t id)
     }
 }
 
-/* --- What the state says --- */
+/* --- Members in the state --- */
 
 static bool on_member(void *data, const struct member_row *row)
 {
@@ -115,7 +114,7 @@ enum status offline_members_read(struct store *store, struct offline_members *me
                : error_set(error, status, "could not read the members: %s", status_text(status));
 }
 
-/* --- What comes behind it --- */
+/* --- Changes in unapplied log entries --- */
 
 static void follow_operation(struct offline_members *members, const struct operation *operation)
 {

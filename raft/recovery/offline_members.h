@@ -1,5 +1,5 @@
-/* Who belongs to the cluster of a data directory while no node runs on it: what its state says, and
- * what the log has behind that. One thread. */
+/* Determines the cluster's members from the data directory of a stopped node: the member table in
+ * its state, plus the changes in log entries that are not applied yet. Not thread-safe. */
 #ifndef HOLDFAST_RAFT_OFFLINE_MEMBERS_H
 #define HOLDFAST_RAFT_OFFLINE_MEMBERS_H
 
@@ -10,25 +10,25 @@
 struct offline_members {
     unsigned n;
     struct identity_member list[LIMIT_MEMBERS];
-    /* Private: the ids of those that were removed, which never come back. */
+    /* Private: the ids of removed members, which can never be added again. */
     size_t n_removed;
     uint64_t *removed;
 };
 
-/* Those in @store. STATUS_CORRUPT, STATUS_IO. Whatever comes back, the caller ends with
- * offline_members_finish(). */
+/* Read the members from @store. Fails with STATUS_CORRUPT or STATUS_IO. The caller must call
+ * offline_members_finish(), even after a failure. */
 MUST_USE enum status offline_members_read(struct store *store, struct offline_members *members,
                                           struct error *error);
 
-/* Take what an entry that was not executed yet says of members. As command_decode(). */
+/* Apply the membership changes in the unapplied log @entry. Fails like command_decode(). */
 MUST_USE enum status offline_members_follow(struct offline_members *members,
                                             const struct entry *entry, struct error *error);
 
-/* Add those of @known, who were members once, unless they were removed: of a cluster that is a
- * moment old, the state knows nothing yet. */
+/* Add the members in the identity @known that are missing and were not removed, because the state
+ * of a just-formed cluster lists no members yet. Frees the list of removed ids. */
 void offline_members_finish(struct offline_members *members, const struct identity *known);
 
-/* NULL: there is none with this id. */
+/* Return the member with this @id, or NULL if there is none. */
 const struct identity_member *offline_members_find(const struct offline_members *members,
                                                    uint64_t id);
 

@@ -1,15 +1,16 @@
-/* What a recovery (offline.c) and a restore (offline_restore.c) share. */
+/* Functions shared by recovery (offline.c) and restore (offline_restore.c). */
 #ifndef HOLDFAST_RAFT_OFFLINE_PRIVATE_H
 #define HOLDFAST_RAFT_OFFLINE_PRIVATE_H
 
 #include "raft/recovery/offline.h"
 
-/* Draw the ids of the new cluster and its only member. */
+/* Fill in made->identity, with new random ids for the cluster and its only member. */
 void offline_draw_identity(struct offline_made *made, const char *name, const char *peer_address,
                            const char *api_address);
 
-/* Make the state that of @made's cluster, at an index and in a term above @last_index and
- * @last_term. @old_base is the chain from which it was restored, or "". As rebase(). */
+/* Assign the state to @made's new cluster, at an index above @last_index and a term above
+ * @last_term. @old_base is the chain that the state was restored from, or "". Fails like
+ * rebase(). */
 MUST_USE enum status offline_rebase(struct store *store, uint64_t last_index, uint64_t last_term,
                                     const char *old_base, struct offline_made *made,
                                     struct error *error);
@@ -17,7 +18,7 @@ MUST_USE enum status offline_rebase(struct store *store, uint64_t last_index, ui
 void offline_take_rebased(const struct machine_position *state, const char *cluster_id,
                           struct offline_made *made);
 
-/* Create the log, write the identity, and remove the mark. */
+/* Create the new log, write the identity, and remove the marker of the unfinished command. */
 MUST_USE enum status offline_conclude(struct identity_directory *directory,
                                       const struct offline_made *made, struct error *error);
 

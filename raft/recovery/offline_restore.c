@@ -1,16 +1,16 @@
-/* Restoring into a data directory:
+/* Restores a snapshot or an archive into a data directory:
  *
  * 1. The directory is marked as unfinished.
- * 2. The state is built in state.new: from a snapshot, or from an archive. With an archive, a
- *    complete state there is continued (state_copy.h).
- * 3. To prepare a restore, its scrub continues, and the command ends.
+ * 2. The state is built in state.new, which is called the copy. When restoring from an archive, an
+ *    existing complete copy is reused, and only later entries are replayed (state_copy.h).
+ * 3. If the restore is only being prepared, the copy's scrub advances, and the command ends.
  * 4. Otherwise the state is rebased and renamed, and the rest is as in a recovery (offline.c).
  *
- * A prepared copy is discarded only on request, or if it is damaged. One that cannot cross a gap
- * stays until its successor in state.next is complete. What an interrupted restore has left is
- * replaced without asking.
+ * A prepared copy is discarded only on request, or if it is damaged. If a gap in the archive stops
+ * its replay, it is kept until a replacement in state.next is complete. A copy left by an
+ * interrupted restore is replaced without confirmation.
  *
- * Each step can be interrupted. A copy that was rebased is only finished. */
+ * Each step can be interrupted. After the rebase, the next run only finishes step 4. */
 #include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -35,12 +35,12 @@
 struct restoring {
     const struct offline_restore *options;
     struct offline_made *made;
-    struct image_file *file; /* Either this, ... */
-    struct restore *archive; /* ... or this. */
+    struct image_file *file; /* The source if it is a snapshot file, else NULL. */
+    struct restore *archive; /* The source if it is an archive, else NULL. */
     struct identity_directory *directory;
     char *copy_path;
     char *next_path;
-    struct state_copy copy; /* That is there, or will be. */
+    struct state_copy copy; /* Describes the existing copy, or the copy to be built. */
     bool has_copy;
 };
 
@@ -53,7 +53,7 @@ static void notify(const struct restoring *restoring, const char *what, const st
     }
 }
 
-/* Add what the user can do about a prepared copy that cannot be used. */
+/* Add advice on how to discard an unusable prepared copy to @error. */
 static enum status refuse_copy(struct error *error)
 {
     const struct error cause = *error;
@@ -92,7 +92,7 @@ static enum status refuse_unless_empty(const char *path, struct error *error)
                           path, entry->d_name);
         }
     }
-    (void)closedir(directory); /* Only read. */
+    (void)closedir(directory); /* Nothing was written. */
     return status;
 }
 
@@ -103,7 +103,7 @@ static bool is_unfinished(const char *path)
     return identity_read_mark(path, IDENTITY_UNFINISHED, reason);
 }
 
-/* A directory that belongs to something else is not touched. */
+/* Open and mark the directory. It must be missing, empty, or left by an unfinished restore. */
 static enum status open_directory(const char *path, struct identity_directory **directory,
                                   struct error *error)
 {
@@ -114,7 +114,7 @@ static enum status open_directory(const char *path, struct identity_directory **
     if (status != STATUS_OK) {
         return status;
     }
-    identity = memory_new_zeroed(1, sizeof *identity); /* Large for a stack. */
+    identity = memory_new_zeroed(1, sizeof *identity); /* Too large for the stack. */
     status = identity_open_offline(path, IDENTITY_RESTORE, directory, identity, &unfinished, error);
     if (status == STATUS_OK && !unfinished.is_there) {
         status = identity->stage == IDENTITY_EMPTY
@@ -128,9 +128,9 @@ static enum status open_directory(const char *path, struct identity_directory **
     return status;
 }
 
-/* --- The copy that is there --- */
+/* --- An existing copy --- */
 
-/* An interrupted run may have renamed the copy already. */
+/* Move the copy back to state.new if an interrupted run has already renamed it to state/. */
 static enum status take_back(const struct restoring *restoring, struct error *error)
 {
     const char *state = identity_state_directory(restoring->directory);
@@ -182,19 +182,21 @@ static enum status find_copy(struct restoring *restoring, struct error *error)
     return refuse_copy(error);
 }
 
-/* Two runs with the same goal restore the same point. */
+/* Format the restore's target as a string. Two runs with equal strings restore the same point. */
 static void describe_goal(const struct restoring *restoring, char goal[STATE_COPY_GOAL_BYTES])
 {
     const struct restore_options *wanted = restoring->options->archive;
     const bool is_newest = wanted->or_latest ||
                            (wanted->to_revision == UINT64_MAX && wanted->to_time_ms == UINT64_MAX);
 
-    (void)snprintf(goal, STATE_COPY_GOAL_BYTES, "%" PRIu64 " %" PRIu64 " %" PRIu64, /* Fits. */
+    /* Cannot be truncated. */
+    (void)snprintf(goal, STATE_COPY_GOAL_BYTES, "%" PRIu64 " %" PRIu64 " %" PRIu64,
                    wanted->to_revision, wanted->to_time_ms,
                    is_newest ? restore_facts(restoring->archive)->end_index : 0);
 }
 
-/* Only a copy with a goal may have been rebased. Then this fills in the new cluster. */
+/* Check whether an interrupted run has already rebased the copy, which is possible only if the copy
+ * has a goal. If that run had the same goal, set *@is_rebased, and take over its new cluster. */
 static enum status find_rebased(struct restoring *restoring, bool *is_rebased, struct error *error)
 {
     const struct store_options options = {.directory = restoring->copy_path};
@@ -258,13 +260,14 @@ static enum status on_imported(void *data, uint64_t bytes, uint64_t of_bytes, st
     return STATUS_OK;
 }
 
-/* Is the copy the reason for @status, and not the disk or the network? */
+/* True if @status means that the copy cannot be continued, rather than a disk or network error. */
 static bool is_unusable(enum status status)
 {
     return status == STATUS_MISMATCH || chain_walk_skips(status);
 }
 
-/* The old copy stays usable for the points before the gap until the new one is complete. */
+/* Build a new copy in state.next, then replace the old one. Until then, the old copy can still
+ * restore the points before the gap in the archive. */
 static enum status build_beside(struct restoring *restoring, struct error *error)
 {
     const char *path = restoring->next_path;
@@ -295,7 +298,7 @@ static enum status scrub_small_copy(const struct restoring *restoring, struct er
     return status;
 }
 
-/* The hash is a running sum, so only a scrub finds pages that have decayed. */
+/* Check the copy for corrupt pages. The state hash is a running sum, and cannot detect them. */
 static enum status scrub_copy(const struct restoring *restoring, struct error *error)
 {
     const struct offline_restore *options = restoring->options;
@@ -340,7 +343,8 @@ static enum status continue_copy(struct restoring *restoring, struct error *erro
         return build_beside(restoring, error);
     }
     if (facts->is_stuck) {
-        (void)restore_explain_gap(restoring->archive, error); /* The status is the same. */
+        /* Add the last reachable point to the message; the status stays the same. */
+        (void)restore_explain_gap(restoring->archive, error);
     }
     return refuse_copy(error);
 }
@@ -366,7 +370,8 @@ static enum status build_from_archive(struct restoring *restoring, struct error 
 
 /* --- Finishing --- */
 
-/* An adopted state may know of log entries beyond those that it has executed. */
+/* Rebase above position.stored, because a state from --from-state may record persisted log entries
+ * beyond those that it has applied. */
 static enum status rebase_copy(struct restoring *restoring, struct error *error)
 {
     const struct store_options options = {.directory = restoring->copy_path};
@@ -465,7 +470,9 @@ static enum status open_source(struct restoring *restoring, struct error *error)
     wanted.has_copy =
         options->from_state != NULL || (is_unfinished(options->directory) && !options->starts_over);
     wanted.is_alone = true;
-    wanted.appends = !options->prepares; /* The next run would fill the holes one by one. */
+    /* Appending leaves holes in the file, which a later run on a prepared copy would fill
+     * slowly. */
+    wanted.appends = !options->prepares;
     wanted.on_loaded = on_loaded;
     wanted.loaded_data = restoring;
     status = restore_open(&wanted, &restoring->archive, error);

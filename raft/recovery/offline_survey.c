@@ -1,4 +1,4 @@
-/* What can still be read of a data directory that offline_inspect() refuses. */
+/* Reads as much as possible from a data directory that offline_inspect() rejects. */
 #include <stdlib.h>
 
 #include "base/core/memory.h"
@@ -21,7 +21,7 @@ static enum status on_entry(void *data, uint64_t index, uint64_t term, uint8_t t
 
 void offline_survey(const char *path, struct offline_facts *facts)
 {
-    struct identity_cluster *cluster = memory_new(sizeof *cluster); /* Large for a stack. */
+    struct identity_cluster *cluster = memory_new(sizeof *cluster); /* Too large for the stack. */
     char *log = files_join(path, "/raft");
     struct segments_summary summary;
     struct error error;
@@ -30,7 +30,7 @@ void offline_survey(const char *path, struct offline_facts *facts)
     if (identity_read(path, &facts->identity, cluster, &error) != STATUS_OK) {
         memset(&facts->identity, 0, sizeof facts->identity);
     }
-    /* After a failure, the facts have the last entry before the damage. */
+    /* If reading fails, @facts describes the last entry before the damage. */
     if (segments_read(log, 0, on_entry, facts, &summary, &error) == STATUS_OK &&
         summary.snapshot_index > facts->last_index) {
         facts->last_index = summary.snapshot_index;

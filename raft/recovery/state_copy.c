@@ -18,7 +18,7 @@
 #define RECORD       "/copy"
 #define RECORD_BYTES 4096U
 
-/* --- The record --- */
+/* --- The file "copy" --- */
 
 static bool decode(struct slice text, struct state_copy *copy)
 {
@@ -66,7 +66,7 @@ enum status state_copy_write(const char *directory, const struct state_copy *cop
     if (status == STATUS_OK) {
         struct buffer text = BUFFER_EMPTY;
 
-        /* Neither text needs escaping. */
+        /* Neither string needs JSON escaping. */
         buffer_append_format(&text,
                              "{\"cluster_id\": \"%s\", \"prepared\": %s, \"goal\": \"%s\"}\n",
                              copy->cluster_id, copy->is_prepared ? "true" : "false", copy->goal);
@@ -74,7 +74,7 @@ enum status state_copy_write(const char *directory, const struct state_copy *cop
         if (status == STATUS_OK && fsync(fd) != 0) {
             status = files_error("flush", new_path, error);
         }
-        (void)close(fd); /* It was flushed, or is given up. */
+        (void)close(fd); /* The file was synced, or the write has already failed. */
         buffer_close(&text);
     }
     if (status == STATUS_OK) {
@@ -107,13 +107,15 @@ enum status state_copy_discard(const char *directory, struct error *error)
     return status == STATUS_OK ? files_remove_directory(directory, error) : status;
 }
 
-/* --- Adopting --- */
+/* --- Copying a stopped node's state --- */
 
-/* A state without an identity beside it is checked only against the archive's hashes. */
+/* Reject a source that is marked as damaged or belongs to another cluster. A state without an
+ * identity file passes here; restore_continue() later compares it with the archive's history. */
 static enum status check_owner(const char *node, const char *source, const char *cluster_id,
                                struct error *error)
 {
-    struct identity *identity = memory_new_zeroed(1, sizeof *identity); /* Large for a stack. */
+    /* Too large for the stack. */
+    struct identity *identity = memory_new_zeroed(1, sizeof *identity);
     struct identity_cluster *cluster = memory_new(sizeof *cluster);
     char reason[ERROR_MAX_TEXT];
     enum status status = STATUS_OK;
@@ -168,6 +170,6 @@ enum status state_copy_scrub(const char *directory, uint64_t most_ms, struct err
     do {
         status = scrub_step(store, &progress, error);
     } while (status == STATUS_OK && !progress.is_complete && clock_ms() < end_ms);
-    store_close(store); /* This saves the position. */
+    store_close(store); /* Closing persists the scrub's position. */
     return status;
 }

@@ -1,5 +1,5 @@
-/* Answers a receiver from this node's archive. A request starts a feed, which the sender's timer
- * polls until it has the answer. */
+/* Serves a state transfer from this node's archive. A request starts a feed (a background reader),
+ * which the sender's timer polls until the response is ready. */
 #include <inttypes.h>
 
 #include "base/os/log.h"
@@ -93,11 +93,11 @@ enum status state_sender_backup_piece(struct guest *guest, struct error *error)
     if (status == STATUS_BUSY) {
         state_sender_report_work(guest);
     }
-    /* The receiver does not know the number of pieces, so it pulls past the last. */
+    /* The end is not an error: the receiver does not know the piece count, and pulls past it. */
     return status == STATUS_END ? STATUS_BUSY : status;
 }
 
-/* --- Steps --- */
+/* --- Log entries from incremental backups --- */
 
 static void refuse_steps(struct guest *guest, const struct error *error)
 {
@@ -136,7 +136,8 @@ static void send_steps(struct guest *guest, struct slice steps)
         refuse_steps(guest, &error);
         return;
     }
-    /* Only an answer from the journal may tell the receiver that it is at the end. */
+    /* Always report that more entries follow: only a response from the journal may signal the
+     * end. */
     journal_statistics(guest->sender->options.journal, &journal);
     frame.steps.last_index =
         journal.last_index > guest->feed_index ? journal.last_index : guest->feed_index + 1;
@@ -156,7 +157,8 @@ static void poll_steps(struct guest *guest)
     } else if (status == STATUS_BUSY) {
         state_sender_report_work(guest);
     } else if (status == STATUS_END) {
-        /* The chain may have grown or been merged meanwhile. A feed that finds no step fails. */
+        /* Start a new feed: the chain may have grown or been merged. This cannot loop, because a
+         * feed that finds no entry fails. */
         state_sender_find_steps(guest, guest->feed_index);
     } else {
         refuse_steps(guest, &error);

@@ -5,7 +5,7 @@
 #include "base/core/pace.h"
 #include "raft/recovery/state_sender.h"
 
-/* NONE -> CHOOSING -> PIECES, or NONE -> STEPS_DUE <-> STEPS_SENT. Each can return to NONE. */
+/* Transitions: NONE -> CHOOSING -> PIECES, or NONE -> STEPS_DUE <-> STEPS_SENT; any -> NONE. */
 enum feed_stage {
     FEED_STAGE_NONE,
     FEED_STAGE_CHOOSING,
@@ -18,22 +18,22 @@ enum feed_stage {
 struct guest {
     struct link link;
     struct state_sender *sender;
-    struct channel *channel; /* NULL: it is gone, and only the request for an image is awaited. */
+    struct channel *channel; /* NULL once closed; the snapshot request may still be pending. */
     uint64_t peer;
     uint64_t active_ms;
     struct image_spool_request request;
-    bool is_waiting; /* For the request. */
+    bool is_waiting; /* The snapshot request is pending. */
     struct image_spool *spool;
     unsigned n_pulls;
     uint64_t pulls[LIMIT_STATE_PULLS];
-    struct buffer piece; /* The first of the pulls, as far as it is not sent: */
-    size_t sent;         /* from here on. */
+    struct buffer piece; /* The contents of the piece pulls[0]. */
+    size_t sent;         /* Bytes of that piece that were already sent. */
 
     struct feed *feed;
     enum feed_stage feed_stage;
-    uint64_t feed_index; /* The feed's next steps follow this index. */
+    uint64_t feed_index; /* The feed's next log entries follow this index. */
 
-    bool wants_reports; /* It has sent FRAME_STATE_WATCH. */
+    bool wants_reports; /* The receiver has sent FRAME_STATE_WATCH. */
     uint64_t reported_ms;
     uint64_t spool_progress; /* The last value of image_spools_progress(). */
 };
@@ -53,16 +53,17 @@ struct state_sender {
 /* state_sender.c */
 
 void state_sender_answer(struct guest *guest, const struct frame *frame);
-/* The answer is being prepared: keep both sides from timing out. */
+/* Call while a response is being prepared, so that neither side times out. */
 void state_sender_report_work(struct guest *guest);
 
 /* state_sender_archive.c */
 
-/* These two answer at once, or from a later state_sender_poll_feed(). */
+/* The two find functions respond immediately, or from a later state_sender_poll_feed(). */
 void state_sender_find_backup(struct guest *guest, const struct frame_state_ask *ask);
 void state_sender_find_steps(struct guest *guest, uint64_t after);
 void state_sender_poll_feed(struct guest *guest);
-/* Read the backup's next piece into guest->piece. STATUS_BUSY: none is ready. STATUS_NOT_FOUND. */
+/* Read the backup's next piece into guest->piece. Returns STATUS_BUSY if no piece is ready, and
+ * STATUS_NOT_FOUND if the backup cannot be read. */
 MUST_USE enum status state_sender_backup_piece(struct guest *guest, struct error *error);
 void state_sender_stop_feed(struct guest *guest);
 

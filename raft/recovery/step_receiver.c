@@ -51,7 +51,7 @@ enum status step_receiver_take(struct step_receiver *receiver, const struct fram
     step_trend_note(&receiver->trend, receiver->missing_steps, now_ms);
     receiver->bytes += answer->steps.size;
     if (has_more) {
-        ask_after(receiver, last_index); /* Those travel while these are executed. */
+        ask_after(receiver, last_index); /* Fetch the next batch while this one executes. */
     }
     status = catch_up_execute(receiver->catch_up, answer->steps, error);
     if (status != STATUS_OK) {

@@ -1,24 +1,24 @@
-/* The second part of a state transfer: the node has the snapshot, and pulls what was executed
- * since from the journal of a donor. state_receiver.c decides when, and from which donor.
+/* The second part of a state transfer: the node has a snapshot, and pulls the later log entries
+ * ("steps") from a donor's journal. state_receiver.c decides when, and from which donor.
  *
- * One loop's thread, which waits for the apply thread. */
+ * Runs on one event loop's thread, and blocks while the apply thread executes the entries. */
 #ifndef HOLDFAST_RAFT_STEP_RECEIVER_H
 #define HOLDFAST_RAFT_STEP_RECEIVER_H
 
 #include "raft/recovery/donor_link.h"
 #include "storage/machine/catch_up.h"
 
-/* Are more steps missing than STEP_TREND_MS ago? Zeroed at first. */
+/* Tracks whether more entries are missing than STEP_TREND_MS ago. The struct starts zeroed. */
 #define STEP_TREND_MS 10000u
 struct step_trend {
     bool is_growing;
     /* Private. */
     uint64_t since_ms;
-    uint64_t missing_steps; /* At that time. */
+    uint64_t missing_steps; /* The count at since_ms. */
 };
 void step_trend_note(struct step_trend *trend, uint64_t missing_steps, uint64_t now_ms);
 
-/* Zeroed, with the first two fields set. */
+/* Initialize with zeros, and set link and catch_up. */
 struct step_receiver {
     struct donor_link *link;
     struct catch_up *catch_up;
@@ -29,17 +29,17 @@ struct step_receiver {
     struct step_trend trend;
 };
 
-/* The link has connected: request the next steps. */
+/* Request the next log entries. Call when the link has connected. */
 void step_receiver_ask(struct step_receiver *receiver);
 
-/* Execute the donor's answer. STATUS_OK: more was requested. STATUS_END: the donor has no more.
- * STATUS_NOT_FOUND: it cannot send the next step. STATUS_CORRUPT: the answer is unusable, and
- * nothing of it was executed. Otherwise as catch_up_execute(). */
+/* Execute the entries in the donor's @answer. Returns STATUS_OK if more were requested, STATUS_END
+ * if the donor has no more, STATUS_NOT_FOUND if it cannot send the next entry, and STATUS_CORRUPT
+ * if the answer is invalid and nothing was executed. Otherwise fails like catch_up_execute(). */
 MUST_USE enum status step_receiver_take(struct step_receiver *receiver,
                                         const struct frame_steps *answer, uint64_t now_ms,
                                         struct error *error);
 
-/* All but the rate. */
+/* Fill in @progress, except for the transfer rate. */
 void step_receiver_progress(const struct step_receiver *receiver, struct state_progress *progress);
 
 #endif
