@@ -9,8 +9,8 @@
 #include "raft/model/member_name.h"
 #include "storage/schema/feature.h"
 
-/* A frame can be older than an acknowledgment that came on another connection. A log that stays
- * shorter for so long has lost entries. */
+/* How long a member must report a shorter log than it has acknowledged before the entries count as
+ * lost. A single frame may be stale, because acknowledgments can arrive on another connection. */
 #define SHORT_LOG_MS 300U
 
 static void copy_cause(struct slice text, char cause[MEMBER_CAUSE_BYTES + 1])
@@ -64,11 +64,12 @@ void condition_set_level(struct condition_exchange *condition, unsigned level)
     condition->level = level > condition->level ? level : condition->level;
 }
 
-/* --- This node's troubles --- */
+/* --- Damage and doubt --- */
 
 void condition_set_postponed(struct condition_exchange *condition, const char *cause)
 {
-    (void)error_set(&condition->postponed, STATUS_CORRUPT, "%s", cause); /* Kept for later. */
+    /* The error is only stored here; condition_postponed() returns it. */
+    (void)error_set(&condition->postponed, STATUS_CORRUPT, "%s", cause);
 }
 
 const struct error *condition_postponed(const struct condition_exchange *condition)
@@ -131,7 +132,7 @@ enum fork_verdict condition_judge_forks(const struct condition_exchange *conditi
     return fork_judge(forks, n, voters.n, now_ms);
 }
 
-/* What @peer has said of terms and indexes belongs to another history. */
+/* @peer has another history, so discard the term and the sighting from its first frame. */
 static void begin_conflict(struct condition_exchange *condition, struct known_peer *peer)
 {
     log_error("raft", "a member has committed another history than this node member=%s",
@@ -155,9 +156,10 @@ static void compare_histories(struct condition_exchange *condition, struct known
     }
 }
 
-/* --- The frame --- */
+/* --- Sending and receiving frames --- */
 
-/* Reports begin after the peer's first frame, so that this frame is about earlier processes. */
+/* Send the condition frame to @peer. kept_index stays 0 until the peer's first frame has arrived,
+ * so that the sighting in that frame covers only earlier runs of this node. */
 static void tell(struct condition_exchange *condition, struct known_peer *peer, uint64_t now_ms)
 {
     const bool has_history = peer->level >= FEATURE_LEVEL_REPAIR &&
@@ -213,7 +215,8 @@ void condition_hear_status(struct condition_exchange *condition, uint64_t peer,
     doubt_hear_status(&condition->doubt, known, status);
 }
 
-/* libraft would never send again what the member has acknowledged in this term. */
+/* On the leader, reset the match index of a member that has lost acknowledged entries. Otherwise
+ * libraft would never resend them in this term. */
 static void watch_length(struct condition_exchange *condition, struct known_peer *peer,
                          const struct frame_condition *heard, uint64_t now_ms)
 {
@@ -292,7 +295,7 @@ void condition_peer_down(struct condition_exchange *condition, uint64_t peer)
     known_peers_disconnect(&condition->peers, peer);
 }
 
-/* --- What may pass --- */
+/* --- Message filters --- */
 
 bool condition_allows_ballot(struct condition_exchange *condition, const struct seam_ballot *ballot)
 {
@@ -334,8 +337,8 @@ void condition_sightings(const struct condition_exchange *condition, struct sigh
     }
 }
 
-/* The file has pairs of an id and an index. From feature level 6 on, the id 0 follows them, with
- * the index and the term of this node's own kept entry. */
+/* The file contains pairs of a member id and an index. From feature level 6 on, the pairs are
+ * followed by the id 0 and the index and term of sightings->kept. */
 void condition_encode_sightings(const struct sightings *sightings, struct buffer *record)
 {
     for (unsigned i = 0; i < sightings->n; i++) {

@@ -1,11 +1,11 @@
-/* Exchanges the condition frame, in which a member tells each other one how far its log goes, how
- * far it has seen the receiver, which history it has, and what it has found on its disk. What
- * arrives feeds doubt.h and fork.h, and tells a leader that a member has lost entries.
+/* Exchanges condition frames. In its frame, a member reports where its log ends, how far it has
+ * seen the receiver's log reach, its committed history, and any damage on its disk. Received frames
+ * feed doubt.h and fork.h, and let a leader detect that a member has lost entries.
  *
- * Each member reports the highest index that is committed and on its disk, and the others remember
- * it and send it back. No vote passes between two nodes before.
+ * Each member reports its highest index that is both committed and persisted. The others remember
+ * that index (a "sighting") and send it back. Two nodes exchange no votes until they have done so.
  *
- * The consensus thread, or the simulator. */
+ * Runs on the consensus thread, or in the simulator. */
 #ifndef HOLDFAST_RAFT_CONDITION_H
 #define HOLDFAST_RAFT_CONDITION_H
 
@@ -14,9 +14,9 @@
 #include "raft/repair/fork.h"
 #include "raft/repair/known_peers.h"
 
-/* How far this node has seen the others, and itself. */
+/* The highest committed and persisted log index that each node is known to have reached. */
 struct sightings {
-    struct seam_entry kept; /* seam_kept(), from feature level 6 on. */
+    struct seam_entry kept; /* This node's own seam_kept(), from feature level 6 on. */
     unsigned n;
     struct {
         uint64_t id;
@@ -29,82 +29,82 @@ struct condition_voters {
     uint64_t ids[LIMIT_MEMBERS];
 };
 
-/* What a node knows from its disk when it starts. */
+/* The values that a node loads from its disk at startup. */
 struct condition_start {
-    unsigned level;                 /* The cluster's feature level; 0: unknown. */
-    char reason[ERROR_MAX_TEXT];    /* Why it is in doubt; "": it is not. */
-    bool is_refilling;              /* The reason is that its log was set aside. */
-    struct condition_voters voters; /* From its identity, for as long as the log does not say. */
+    unsigned level;                 /* The cluster's feature level; 0 if unknown. */
+    char reason[ERROR_MAX_TEXT];    /* Why the node is in doubt; "" if it is not. */
+    bool is_refilling;              /* The node is in doubt because its log was set aside. */
+    struct condition_voters voters; /* From the identity file; used while the log is refilled. */
     struct sightings sightings;
 };
 
 struct condition_options {
-    /* Borrowed. */
+    /* These three pointers are borrowed. */
     struct seam *seam;
     const struct seam_view *view;
-    struct roster *roster;  /* It keeps what is known of the peers' troubles. */
-    unsigned feature_level; /* That this program knows. */
+    struct roster *roster;  /* Receives each peer's doubt, damage and divergence flags. */
+    unsigned feature_level; /* The highest level that this build supports. */
     void *data;
     bool (*send)(void *data, uint64_t peer, const struct frame *frame); /* As in agreement.h. */
-    void (*on_doubt)(void *data, const char *reason); /* As doubt_options.on_change. */
+    void (*on_doubt)(void *data, const char *reason); /* See doubt_options.on_change. */
 };
 
 struct condition_exchange {
-    struct doubt doubt; /* For doubt_tick() and doubt_give_up(). */
+    struct doubt doubt; /* Public, for doubt_tick() and doubt_give_up(). */
     /* Private. */
     struct condition_options options;
-    unsigned level; /* The cluster's. */
+    unsigned level; /* The cluster's feature level. */
     struct condition_voters old_voters;
-    struct error postponed; /* Damage that is not marked yet; STATUS_OK: there is none. */
-    char damage[MEMBER_CAUSE_BYTES + 1]; /* Why it has set data aside; "": it has none. */
+    struct error postponed; /* Damage that is not marked on disk yet; STATUS_OK if there is none. */
+    char damage[MEMBER_CAUSE_BYTES + 1]; /* Why data is set aside; "" if no data is. */
     struct known_peers peers;
 };
 
-/* @start may be NULL: nothing is known. @condition must not move afterwards. */
+/* @start may be NULL if nothing was loaded from disk. @condition must not move afterwards. */
 void condition_init(struct condition_exchange *condition, const struct condition_options *options,
                     const struct condition_start *start);
 
-/* The cluster has reached this feature level. */
+/* Record the cluster's feature level. A lower level than the recorded one is ignored. */
 void condition_set_level(struct condition_exchange *condition, unsigned level);
 
-/* Events. @peer need not be a member yet. */
+/* Handle a peer's status, condition frame or disconnect. @peer need not be a member yet. */
 void condition_hear_status(struct condition_exchange *condition, uint64_t peer,
                            const struct frame_status *status, uint64_t now_ms);
 void condition_hear(struct condition_exchange *condition, uint64_t peer, const struct frame *frame,
                     uint64_t now_ms);
 void condition_peer_down(struct condition_exchange *condition, uint64_t peer);
 
-/* Send this node's condition to all peers whose programs know the frame. */
+/* Send this node's condition frame to all peers whose version supports it. */
 void condition_tell(struct condition_exchange *condition, uint64_t now_ms);
 
-/* May this node take part in that election? */
+/* True if this node may send or accept the election message that @ballot describes. */
 bool condition_allows_ballot(struct condition_exchange *condition,
                              const struct seam_ballot *ballot);
 
-/* May Raft messages or a state pass between this node and @peer? @contradicts: it has just sent
- * entries of another history. */
+/* True if this node may exchange Raft messages or a state with @peer. Set @contradicts if the peer
+ * has just sent entries that contradict this node's committed history. */
 bool condition_allows_peer(struct condition_exchange *condition, uint64_t peer, bool contradicts,
                            uint64_t now_ms);
 
 enum fork_verdict condition_judge_forks(const struct condition_exchange *condition,
                                         uint64_t now_ms);
 
-/* This node has set its data aside for @cause; NULL: not any more. */
+/* Record that this node has set data aside because of @cause. NULL clears the record. */
 void condition_set_damage(struct condition_exchange *condition, const char *cause);
 
-/* This node has found damage, and continues for now. */
+/* Record that this node has found damage, but has postponed the repair and keeps running. */
 void condition_set_postponed(struct condition_exchange *condition, const char *cause);
-/* That damage, borrowed; NULL: there is none. */
+/* Return the damage whose repair is postponed (borrowed), or NULL if there is none. */
 const struct error *condition_postponed(const struct condition_exchange *condition);
 
-/* Of the member @id, which may be this node. */
+/* Fill in @trouble for the member @id, which may be this node. */
 void condition_describe(const struct condition_exchange *condition, uint64_t id,
                         struct member_trouble *trouble);
 
-/* What is to be saved for the next start. */
+/* Fill in the @sightings that the caller persists for the next start. */
 void condition_sightings(const struct condition_exchange *condition, struct sightings *sightings);
 
-/* The record in the file raft/seen. Any thread. Encoding appends to @record. */
+/* Encode or decode the file raft/seen, on any thread. Encoding appends to @record. */
 void condition_encode_sightings(const struct sightings *sightings, struct buffer *record);
 void condition_decode_sightings(struct slice record, struct sightings *sightings);
 

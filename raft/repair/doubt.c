@@ -28,12 +28,12 @@ bool doubt_is_repairing(const struct doubt *doubt)
     return doubt->options.view->lacks_own_state || doubt->is_refilling;
 }
 
-/* --- Beginning and end --- */
+/* --- Entering and leaving doubt --- */
 
 static void begin(struct doubt *doubt, const char *reason)
 {
     (void)snprintf(doubt->reason, sizeof doubt->reason, "%.*s", (int)MEMBER_CAUSE_BYTES,
-                   reason); /* Fits. */
+                   reason); /* The precision limits the length. */
     doubt->target_term = 0;
     doubt->leaderless_since_ms = 0;
     log_warn("raft",
@@ -83,7 +83,8 @@ void doubt_hear_status(struct doubt *doubt, const struct known_peer *peer,
     }
 }
 
-/* Has @peer seen this node further ahead than its log goes? */
+/* True if @peer has seen this node's log reach an index beyond its end at startup, and the node has
+ * not caught up to that index since. */
 static bool is_witness(const struct doubt *doubt, const struct known_peer *peer)
 {
     struct seam_view view;
@@ -101,10 +102,11 @@ void doubt_compare_with_start(struct doubt *doubt, const struct known_peer *peer
         return;
     }
     seam_view(doubt->options.seam, &view);
+    /* The message always fits in the buffer. */
     (void)snprintf(reason, sizeof reason,
                    "the log ended at index %" PRIu64 ", but %s had seen it reach %" PRIu64
                    "; the data directory may be an old copy",
-                   view.start_index, MEMBER_NAME(peer->id), peer->first_seen_index); /* Fits. */
+                   view.start_index, MEMBER_NAME(peer->id), peer->first_seen_index);
     doubt->options.on_change(doubt->options.data, reason);
     begin(doubt, reason);
     doubt->witness = peer->id;
@@ -153,7 +155,8 @@ static bool knows_later_term(const struct doubt *doubt, uint64_t term)
     return false;
 }
 
-/* A follower's commit index covers only entries that match the leader's. */
+/* Checks the commit index as well as the persisted index, because only a follower's committed
+ * entries are known to match the leader's. */
 static bool has_caught_up(const struct doubt *doubt)
 {
     const struct seam_view *view = doubt->options.view;
@@ -166,10 +169,10 @@ static bool has_caught_up(const struct doubt *doubt)
            view->stored_index >= doubt->target_index;
 }
 
-/* When the doubt ends without a leader. If this node lacks a change of members, it could form a
- * majority of the old voters against the only complete log. So that log gets time to win first. A
- * change that is not committed may leave no such candidate, for example if it demotes its holder.
- */
+/* Return how long the doubt lasts without a leader. If this node lacks a membership change, it
+ * could form a majority of the old voters against the only complete log, so the node with that log
+ * gets time to win first. The wait is limited unless the change is known to be committed, because
+ * an uncommitted change may leave no such candidate, for example if it demotes its only holder. */
 static uint64_t leaderless_limit_ms(const struct doubt *doubt)
 {
     const uint64_t own_index = doubt->options.view->configuration_index;
@@ -221,9 +224,9 @@ void doubt_tick(struct doubt *doubt, uint64_t now_ms)
 
 /* --- Elections --- */
 
-/* An entry that this node has lost, and that was committed, is in the log of another voter. A vote
- * that it has forgotten was for a term that another voter knows. What a voter has said before its
- * repair still holds, as it would if the voter had stopped. */
+/* True if @ballot is safe according to @voter's reports. Any committed entry that this node has
+ * lost is in another voter's log, and any vote that it has forgotten was in a term that another
+ * voter knows. A voter's reports from before its repair still count, as if it had stopped. */
 static bool is_safe_with(const struct doubt *doubt, const struct known_peer *voter,
                          const struct seam_ballot *ballot)
 {
@@ -259,5 +262,5 @@ bool doubt_allows(struct doubt *doubt, const struct seam_ballot *ballot)
             return false;
         }
     }
-    return roster->own_role != NODE_ROLE_NONE; /* Else it does not know who votes. */
+    return roster->own_role != NODE_ROLE_NONE; /* Without a role, the voters are unknown. */
 }

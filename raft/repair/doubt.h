@@ -1,20 +1,21 @@
-/* Raft assumes that a node never loses an entry that it has acknowledged. A node that may have is
+/* Raft assumes that a node never loses an acknowledged entry. A node that may have lost one is
  * "in doubt": it accepts entries, but does not help to elect a leader that could lack them.
  *
- * Doubt begins at startup (raft/log/log_end.h), or when another member has seen this node further
- * ahead than its log goes (condition.h).
+ * Doubt begins at startup (raft/log/log_end.h), or when another member has seen this node's log
+ * reach an index beyond its end at startup (condition.h).
  *
- * Doubt ends when the node has stored all that a leader had when they connected. Without a leader:
+ * Doubt ends when the node has persisted all entries that a leader had when the two connected.
+ * Without a leader, these rules apply:
  *
- * - Once it has heard all voters, the node votes for a candidate whose log is as new as all theirs.
+ * - Once all voters have reported, the node votes for a candidate whose log is as new as theirs.
  * - After DOUBT_LEADERLESS_MS with all voters connected, the doubt ends.
  * - If a voter has a newer configuration, there may be voters that this node does not know. It then
  *   votes as above only after DOUBT_LEADERLESS_MS. The doubt ends after DOUBT_MISSED_CHANGE_MS,
  *   unless that configuration is known to be committed.
  *
- * None applies while this node is under repair. A voter under repair counts as absent.
+ * These rules do not apply while this node is under repair. A voter under repair counts as absent.
  *
- * The consensus thread, or the simulator. */
+ * Runs on the consensus thread, or in the simulator. */
 #ifndef HOLDFAST_RAFT_DOUBT_H
 #define HOLDFAST_RAFT_DOUBT_H
 
@@ -25,59 +26,61 @@
 #define DOUBT_MISSED_CHANGE_MS 20000U
 
 struct doubt_options {
-    /* Borrowed. */
+    /* These four pointers are borrowed. */
     struct seam *seam;
     const struct seam_view *view;
     struct roster *roster;
     struct known_peers *peers;
     void *data;
-    /* Doubt has begun for @reason, or has ended (NULL). It must be stored before this returns. */
+    /* Doubt has begun for @reason, or ended if @reason is NULL. Persist this before returning. */
     void (*on_change)(void *data, const char *reason);
 };
 
 struct doubt {
     /* Private. */
     struct doubt_options options;
-    char reason[MEMBER_CAUSE_BYTES + 1]; /* "": not in doubt. */
+    char reason[MEMBER_CAUSE_BYTES + 1]; /* "" if the node is not in doubt. */
     bool is_refilling;
-    uint64_t witness;             /* Whose sighting has caused the doubt; 0: nobody's. */
-    uint64_t whole_index;         /* The log was complete up to here when doubt ended. */
-    uint64_t target_id;           /* The leader ... */
-    uint64_t target_term;         /* ... of this term had ... */
-    uint64_t target_index;        /* ... so much when they connected. */
-    uint64_t leaderless_since_ms; /* With all voters connected; 0: it is not so. */
-    bool accepts_newer_members;   /* That has lasted DOUBT_LEADERLESS_MS. */
+    uint64_t witness;      /* The peer whose sighting caused the doubt; 0 if there is none. */
+    uint64_t whole_index;  /* target_index when the node last caught up with a leader. */
+    uint64_t target_id;    /* The leader to catch up with. */
+    uint64_t target_term;  /* That leader's term; 0 if there is no target yet. */
+    uint64_t target_index; /* That leader's last log index when the two connected. */
+    /* Since when all voters have been connected without a leader; 0 if that is not the case. */
+    uint64_t leaderless_since_ms;
+    /* The time since leaderless_since_ms has reached DOUBT_LEADERLESS_MS. */
+    bool accepts_newer_members;
 };
 
 void doubt_init(struct doubt *doubt, const struct doubt_options *options);
 
-/* Continue the doubt that is stored for @reason; "": none is. @is_refilling: the log was set aside.
- */
+/* Resume a persisted doubt, unless @reason is "". @is_refilling means the log was set aside. */
 void doubt_resume(struct doubt *doubt, const char *reason, bool is_refilling);
 
-/* Borrowed; NULL: this node is not in doubt. */
+/* Return why this node is in doubt (borrowed), or NULL if it is not in doubt. */
 const char *doubt_reason(const struct doubt *doubt);
-/* Is its log being filled again? */
+/* True while this node fetches its log again, after a damaged log was set aside. */
 bool doubt_is_refilling(const struct doubt *doubt);
-/* That, or it waits for a new state. */
+/* True while this node refills its log, or waits for a replacement of its damaged state. */
 bool doubt_is_repairing(const struct doubt *doubt);
 
-/* The first condition frame of @peer has arrived, which may begin a doubt. */
+/* Call after @peer's first condition frame. Begins a doubt if the peer has seen a longer log. */
 void doubt_compare_with_start(struct doubt *doubt, const struct known_peer *peer);
 
-/* A leader's status says how far this node must catch up. */
+/* Handle a peer's status. A leader's first status in a term sets the index to catch up to. */
 void doubt_hear_status(struct doubt *doubt, const struct known_peer *peer,
                        const struct frame_status *status);
 
-/* @peer has another history, and its sighting was cleared. A doubt without another witness ends. */
+/* Call when @peer has another history, after clearing its sighting. If that sighting caused the
+ * doubt and no other peer confirms it, the doubt ends. */
 void doubt_disregard(struct doubt *doubt, const struct known_peer *peer);
 
 void doubt_tick(struct doubt *doubt, uint64_t now_ms);
 
-/* May this node take part in that election? */
+/* True if this node may send or accept the election message that @ballot describes. */
 bool doubt_allows(struct doubt *doubt, const struct seam_ballot *ballot);
 
-/* An operator has accepted the possible loss. */
+/* End the doubt, because an operator has accepted the possible loss of entries. */
 void doubt_give_up(struct doubt *doubt);
 
 #endif

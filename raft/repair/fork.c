@@ -44,7 +44,7 @@ bool fork_hear(struct fork *fork, const struct frame_condition *condition, bool 
     return note(fork, was_conflict, now_ms);
 }
 
-/* With three histories, every node is outvoted, and none of them is in a majority. */
+/* Outvoted peers cannot make this node stop: with three histories, every node may be outvoted. */
 enum fork_verdict fork_judge(const struct fork *const voters[], unsigned n, unsigned n_voters,
                              uint64_t now_ms)
 {

@@ -1,44 +1,46 @@
-/* Finds members that have committed another history than this node, and decides whether this node
- * is in the minority. README.md has the rules. condition.h exchanges the frames, and keeps one
- * struct fork for each peer. Pure, except for the log. */
+/* Finds members whose committed history differs from this node's, and decides whether this node is
+ * in the minority. README.md has the rules. condition.h exchanges the frames, and keeps one
+ * struct fork for each peer. No I/O. */
 #ifndef HOLDFAST_RAFT_FORK_H
 #define HOLDFAST_RAFT_FORK_H
 
 #include "raft/model/frame.h"
 
-#define FORK_FINDING_MS 5000U /* A contradiction counts for this long. */
-#define FORK_STOP_MS    1000U /* The peers learn of it before this node stops. */
+#define FORK_FINDING_MS 5000U /* How long a detected contradiction stays valid. */
+#define FORK_STOP_MS    1000U /* Delay before this node stops, so that peers learn of the fork. */
 
-/* Zeroed at first. Times are 0 if it has not happened. */
+/* The state of a conflict with one peer. Starts zeroed; a time of 0 means no such event. */
 struct fork {
-    uint64_t found_ms; /* When this node last found a contradiction, ... */
-    uint64_t told_ms;  /* ... and when the peer last said that it has. */
+    uint64_t found_ms; /* When this node last found a contradiction. */
+    uint64_t told_ms;  /* When the peer's latest frame arrived, if it reported a contradiction. */
     uint64_t since_ms; /* When the conflict began. */
-    bool is_outvoted;  /* The peer is in conflict with a majority of the voters itself. */
-    bool has_diverged; /* The conflict lasts, or the peer has been silent since. */
+    bool is_outvoted;  /* The peer is itself in conflict with a majority of the voters. */
+    bool has_diverged; /* A conflict existed at the last update. Does not expire with time. */
 };
 
-/* This node has found a contradiction. True if a conflict begins with it. */
+/* Record that this node has found a contradiction. Returns true if this begins a conflict. */
 bool fork_find(struct fork *fork, uint64_t now_ms);
 
-/* The peer has sent @condition, which may contradict this node's history. True if a conflict begins
- * with it. */
+/* Record the peer's @condition frame. Set @contradicts if the frame contradicts this node's
+ * history. Returns true if this begins a conflict. */
 bool fork_hear(struct fork *fork, const struct frame_condition *condition, bool contradicts,
                uint64_t now_ms);
 
-/* What the peer is told. */
+/* True if this node has found a contradiction recently. The result is sent to the peer. */
 bool fork_is_found(const struct fork *fork, uint64_t now_ms);
 
-/* While this holds, no Raft message or state passes between the two. */
+/* True if either node has recently found a contradiction. Blocks Raft messages and transfers. */
 bool fork_is_conflict(const struct fork *fork, uint64_t now_ms);
 
 enum fork_verdict {
     FORK_STAYS,
-    FORK_OUTVOTED, /* A majority of the voters has another history, ... */
-    FORK_STOPS,    /* ... has had it for long enough, and is not outvoted itself. */
+    FORK_OUTVOTED, /* A majority of the voters has another history. */
+    /* A majority that is not itself outvoted has had another history for FORK_STOP_MS. */
+    FORK_STOPS,
 };
 
-/* @voters has the @n other voters that are known, of @n_voters in all. */
+/* Decide whether this node must stop. @voters has the forks of the @n other voters that are known.
+ * @n_voters is the total number of voters. */
 enum fork_verdict fork_judge(const struct fork *const voters[], unsigned n, unsigned n_voters,
                              uint64_t now_ms);
 

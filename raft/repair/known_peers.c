@@ -2,7 +2,7 @@
 
 #include "base/core/mutation.h"
 
-/* LIMIT_KNOWN_MEMBERS: there is none. */
+/* Return the slot of @id, or LIMIT_KNOWN_MEMBERS if it is not in the table. */
 static unsigned place_of(const struct known_peers *peers, uint64_t id)
 {
     unsigned place = 0;
@@ -20,8 +20,8 @@ const struct known_peer *known_peers_find(const struct known_peers *peers, uint6
     return place < LIMIT_KNOWN_MEMBERS ? &peers->list[place] : NULL;
 }
 
-/* When all places are used, a node that is no member gives up its own, if possible one that is not
- * connected. There are more places than members. */
+/* If all slots are used, evict a non-member, preferably a disconnected one. A non-member always
+ * exists then, because there are more slots than members. */
 struct known_peer *known_peers_get(struct known_peers *peers, struct roster *roster, uint64_t id)
 {
     unsigned place = place_of(peers, id);

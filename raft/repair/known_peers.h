@@ -1,6 +1,6 @@
-/* What this node has heard from each peer about its log and its disk. condition.h owns and fills
- * the table, and doubt.h decides from it. Unlike the roster, it includes nodes that are no members
- * by this node's log, because that log may be old. Pure. */
+/* A table of each peer's reports about its log and its disk. condition.h owns and fills the table,
+ * and doubt.h reads it. Unlike the roster, it includes nodes that this node's log does not list as
+ * members, because that log may be stale. No I/O. */
 #ifndef HOLDFAST_RAFT_KNOWN_PEERS_H
 #define HOLDFAST_RAFT_KNOWN_PEERS_H
 
@@ -8,38 +8,40 @@
 #include "raft/repair/fork.h"
 
 struct known_peer {
-    uint64_t id; /* 0: unused. */
+    uint64_t id; /* 0 if the slot is unused. */
     uint64_t seen_index;
-    bool is_cleared; /* It has said how far it saw this node, or its program cannot. */
-    unsigned level;  /* Of its program, as of the current connection, ... */
-    bool was_told;   /* ... on which this node has sent a frame. */
-    /* From its frames since this process started. */
+    bool is_cleared; /* The peer has sent its sighting of this node, or its version cannot. */
+    unsigned level;  /* The feature level that the peer supports; 0 while disconnected. */
+    bool was_told;   /* This node has sent a condition frame on the current connection. */
+    /* The following fields come from the peer's frames since this process started. */
     bool was_heard;
     uint64_t first_term;
-    uint64_t first_seen_index; /* How far it had seen earlier processes of this node. */
+    /* The highest log index that the peer saw this node reach in earlier runs. */
+    uint64_t first_seen_index;
     struct fork fork;
-    struct frame_condition last;  /* Without the cause. */
-    bool was_whole;               /* It has sent one while it was not under repair, ... */
-    struct frame_condition whole; /* ... and this is the last of those. */
+    struct frame_condition last;  /* The peer's latest frame, with an empty cause. */
+    bool was_whole;               /* The peer has sent a frame while not under repair. */
+    struct frame_condition whole; /* The latest frame sent while not under repair. */
     struct member_trouble trouble;
-    uint64_t short_since_ms; /* Its log has been shorter than it acknowledged; 0: it is not. */
+    uint64_t short_since_ms; /* Since when the peer's log has lacked acknowledged entries, or 0. */
 };
 
-/* Zeroed at first. */
+/* Must start zeroed. */
 struct known_peers {
     struct known_peer list[LIMIT_KNOWN_MEMBERS];
 };
 
-/* NULL: @id is unknown. */
+/* Returns NULL if @id is unknown. */
 const struct known_peer *known_peers_find(const struct known_peers *peers, uint64_t id);
 
-/* Find @id, or add it. In a full table, it replaces a node that is not in @roster. */
+/* Find or add the peer @id. If the table is full, a node that is not in @roster is evicted. */
 struct known_peer *known_peers_get(struct known_peers *peers, struct roster *roster, uint64_t id);
 
-/* Forget what holds only for one connection: its program may be an older one when it returns. */
+/* Reset the per-connection fields of peer @id, which may reconnect with an older version. */
 void known_peers_disconnect(struct known_peers *peers, uint64_t id);
 
-/* Its log says nothing about what it has acknowledged, or it cannot be elected with that log. */
+/* True if @peer is repairing its log or state. Its log then either does not show what it has
+ * acknowledged, or the peer cannot be elected with it. */
 bool known_peer_is_under_repair(const struct known_peer *peer);
 
 #endif

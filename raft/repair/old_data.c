@@ -17,13 +17,13 @@ struct old_data {
     struct old_data_options options;
     pthread_t thread;
     atomic_bool is_closing;
-    /* The thread's. */
+    /* Used only by the old-data thread. */
     bool has_planned_transfer;
     struct log_reminder reminder;
 };
 
-/* The new state will be about as large as the old one. That counts once, when it begins to arrive.
- */
+/* Set progress->needs_space. The first check after a new state begins to arrive also requires room
+ * for that state, which will be about as large as the old one. */
 static enum status check_space(struct old_data *old, const struct set_aside *aside,
                                struct plan_progress *progress, struct error *error)
 {
@@ -92,7 +92,7 @@ static void *run(void *data)
             status = clean_up(old, &aside, &error);
         }
         if (status != STATUS_OK && log_reminder_is_due(&old->reminder, true, clock_ms())) {
-            log_warn("repair", "%s", error.text); /* The next look tries again. */
+            log_warn("repair", "%s", error.text); /* The next iteration retries. */
         }
         clock_sleep_ms(LOOK_MS);
     }

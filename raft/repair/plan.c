@@ -3,7 +3,7 @@
 #include "base/core/mutation.h"
 #include "storage/schema/feature.h"
 
-/* Each of these returns NULL, or why the node cannot repair itself. */
+/* The judge functions return why the node cannot repair itself, or NULL if it can. */
 
 static const char *judge_marks(const struct plan_facts *facts)
 {
@@ -28,8 +28,8 @@ static const char *judge_marks(const struct plan_facts *facts)
                : NULL;
 }
 
-/* Only a leader can fill the log again, and the node cannot help to elect one. Without its term, it
- * could take a deposed leader's log for the whole. */
+/* Only a leader can refill the log, and this node cannot help to elect one. The node also needs its
+ * persisted term, or it could mistake a deposed leader's log for the complete log. */
 static const char *judge_log(const struct plan_facts *facts)
 {
     if (facts->n_other_voters <= facts->n_voters / 2) {
@@ -68,7 +68,7 @@ static bool moves_back(const struct plan_facts *facts)
     if (facts->stage == SET_ASIDE_MOVING) {
         return !facts->is_on || facts->aside_part == DATA_PART_NONE;
     }
-    /* A log never returns, because the node may have acknowledged entries of the new one. */
+    /* Never move a log back, because the node may have acknowledged entries in the new log. */
     return facts->stage == SET_ASIDE_WAITING && !facts->has_new_data &&
            (facts->aside_part == DATA_PART_NONE ||
             (facts->aside_part == DATA_PART_STATE && !facts->is_on));

@@ -10,14 +10,15 @@ static bool is_well(const struct roster *roster, const struct roster_peer *peer,
            !peer->is_in_doubt;
 }
 
-/* After it has restarted with a new state, a member may find that it needs a newer one. The
- * time that its restart takes does not count, nor does the time before this node's own restart. */
+/* True until @peer has reported for POSTPONED_SETTLE_MS that it has its state, because after a
+ * restart with a new state it may need a newer one. The time that its restart takes does not count,
+ * nor does the time before this node's own restart. */
 static bool is_settling(const struct roster_peer *peer, uint64_t now_ms)
 {
     return peer->unsettled_ms != 0 && now_ms - peer->unsettled_ms < POSTPONED_SETTLE_MS;
 }
 
-/* The leader checks the voters too, but its answer may be old when it arrives. */
+/* The leader also checks the voters' health, but its response may be stale when it arrives. */
 enum postponed_step postponed_next(const struct roster *roster, uint64_t now_ms)
 {
     uint64_t voters[LIMIT_MEMBERS];

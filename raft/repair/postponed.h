@@ -1,16 +1,17 @@
-/* A node that finds damage while it writes a snapshot for another member does not stop at once,
- * because the cluster is already one member short. This decides what it does meanwhile. Pure. */
+/* A node that finds damage while it writes a snapshot for another member postpones its repair,
+ * because the cluster is already one member short. This module decides when it may stop. No I/O. */
 #ifndef HOLDFAST_RAFT_POSTPONED_H
 #define HOLDFAST_RAFT_POSTPONED_H
 
 #include "raft/protocols/roster.h"
 
-#define POSTPONED_SETTLE_MS 3000U /* Members report a state for so long before a turn. */
+/* How long every member must have reported that it has its state before this node may stop. */
+#define POSTPONED_SETTLE_MS 3000U
 
 enum postponed_step {
     POSTPONED_WAIT,
-    POSTPONED_ASK,  /* For a turn to restart, and stop when the leader grants it. */
-    POSTPONED_STOP, /* The sole voter could serve wrong data for ever. */
+    POSTPONED_ASK,  /* Ask the leader for permission to restart, and stop when it is granted. */
+    POSTPONED_STOP, /* Stop now: a sole voter would otherwise serve wrong data forever. */
 };
 
 enum postponed_step postponed_next(const struct roster *roster, uint64_t now_ms);

@@ -18,7 +18,7 @@
 #include "storage/machine/machine.h"
 #include "storage/snapshot/image_import.h"
 
-/* Large for a stack. */
+/* Everything that is read from the data directory. Too large for the stack. */
 struct findings {
     const struct repair_options *options;
     struct identity identity;
@@ -37,7 +37,7 @@ static struct findings *new_findings(const struct repair_options *options)
     return found;
 }
 
-/* Also true if the disk does not say. */
+/* False only if @entry certainly does not exist. Any error other than ENOENT returns true. */
 static bool may_exist(const char *directory, const char *entry)
 {
     char *path = files_join(directory, entry);
@@ -49,7 +49,7 @@ static bool may_exist(const char *directory, const char *entry)
 
 /* --- The state --- */
 
-/* STATUS_NOT_FOUND: there is none. */
+/* Returns STATUS_NOT_FOUND if the directory has no state. */
 static enum status open_state(const char *directory, struct store **store, struct error *error)
 {
     char *path = files_join(directory, "/state");
@@ -61,7 +61,7 @@ static enum status open_state(const char *directory, struct store **store, struc
     return status;
 }
 
-/* Zeros if there is no state. */
+/* Read the state's position. @position is zeroed if there is no state. */
 static enum status read_position(const char *directory, struct machine_position *position,
                                  struct error *error)
 {
@@ -95,7 +95,8 @@ static enum status flush_without_stored(struct store *store, struct error *error
     return status;
 }
 
-/* The state would take the new log for one that has lost entries. */
+/* Reset the state's record of the last persisted log index. Otherwise the new, empty log would be
+ * rejected as having lost entries. */
 static enum status forget_log(const char *directory, struct error *error)
 {
     struct store *store = NULL;
@@ -140,9 +141,10 @@ static bool may_have_received(const char *directory)
     return is_whole;
 }
 
-/* --- The facts --- */
+/* --- Gathering facts --- */
 
-/* A link or a mount would take the place for the new data away with the old. */
+/* Check the free space, and whether the damaged part can be moved. Moving a symlink or mount point
+ * would also take away the location that the new data needs. */
 static enum status look_at_disk(struct findings *found, struct error *error)
 {
     const char *directory = found->options->directory;
@@ -178,7 +180,7 @@ static enum status look_at_identity(struct findings *found, struct error *error)
     struct plan_facts *facts = &found->facts;
 
     if (status != STATUS_OK) {
-        return status == STATUS_IO ? status : STATUS_OK; /* identity_open() says what is wrong. */
+        return status == STATUS_IO ? status : STATUS_OK; /* identity_open() reports other errors. */
     }
     facts->is_member = found->identity.stage == IDENTITY_MEMBER &&
                        strcmp(found->identity.name, found->options->name) == 0 &&
@@ -213,7 +215,7 @@ static enum status read_marks(struct findings *found, struct error *error)
     return status == STATUS_OK ? set_aside_read(directory, &found->aside, error) : status;
 }
 
-/* After read_marks(): all facts that are not in the state. */
+/* Gather all facts that do not require opening the state. Call after read_marks(). */
 static enum status gather(struct findings *found, struct error *error)
 {
     const struct repair_options *options = found->options;
@@ -246,7 +248,7 @@ static enum status gather(struct findings *found, struct error *error)
                : status;
 }
 
-/* After gather(), with the lock. The state is opened only if it can change the decision. */
+/* Call after gather(), with the directory locked. Opens the state only if the plan needs it. */
 static enum status gather_from_state(struct findings *found, struct error *error)
 {
     const char *directory = found->options->directory;
@@ -280,15 +282,15 @@ bool repair_is_next(const struct repair_options *options, const struct data_mark
     if (status == STATUS_OK && gather(findings, why_not) == STATUS_OK) {
         is_next = plan_start(&findings->facts, &reason) == PLAN_SET_ASIDE;
         (void)error_set(why_not, STATUS_PERMISSION, "%s",
-                        is_next ? "" : reason); /* For its text. */
+                        is_next ? "" : reason); /* Only the text is used. */
     }
     free(findings);
     return is_next;
 }
 
-/* --- Acting --- */
+/* --- Carrying out the plan --- */
 
-/* The doubt comes first: from then on, no vote depends on the log. */
+/* Persist the doubt before changing anything else, so that no later vote depends on the log. */
 static enum status begin_log_repair(const struct findings *found, struct error *error)
 {
     const char *directory = found->options->directory;
@@ -313,7 +315,7 @@ static enum status set_aside(const struct findings *found, struct error *error)
     return status == STATUS_OK ? set_aside_move(directory, part, error) : status;
 }
 
-/* *@is_done: the node may try to start. */
+/* Carry out the next action of the plan. Sets *@is_done when the node may try to start. */
 static enum status take_step(struct findings *found, bool *has_scrubbed, bool *is_done,
                              struct error *error)
 {
@@ -366,7 +368,7 @@ static enum status prepare(struct findings *found, struct error *error)
     struct identity_directory *locked;
     enum status status = read_marks(found, error);
 
-    /* What is wrong with the directory itself is reported by those who check the settings. */
+    /* Ignore STATUS_PERMISSION: the checks of the settings report an inaccessible directory. */
     if (status == STATUS_PERMISSION ||
         (status == STATUS_OK && !found->damaged.is_set && !found->diverged.is_set &&
          found->aside.stage == SET_ASIDE_NONE)) {
@@ -387,7 +389,7 @@ enum status repair_prepare(const struct repair_options *options, struct repair *
 {
     struct findings *found = new_findings(options);
     char command[ERROR_MAX_TEXT];
-    /* The start will refuse a directory that an offline command has half changed. */
+    /* Skip a directory with an unfinished offline command, because startup will reject it. */
     const bool is_skipped = options->is_temporary ||
                             identity_read_mark(options->directory, IDENTITY_UNFINISHED, command);
     const enum status status = is_skipped ? STATUS_OK : prepare(found, error);
@@ -396,18 +398,19 @@ enum status repair_prepare(const struct repair_options *options, struct repair *
     *repair = (struct repair){.damage = found->aside.mark,
                               .is_unfinished = found->aside.stage == SET_ASIDE_WAITING};
     free(found);
-    /* Release 0.5.0 counted read errors in a file. */
+    /* Remove leftovers: set-aside.old, and the file in which release 0.5.0 counted read errors. */
     if (status == STATUS_OK &&
         (set_aside_clean_up(options->directory, &leftover) != STATUS_OK ||
          file_tree_remove(options->directory, "/read-errors", &leftover) != STATUS_OK)) {
-        log_warn("repair", "%s", leftover.text); /* The next start tries again. */
+        log_warn("repair", "%s", leftover.text); /* The next start retries. */
     }
     return status;
 }
 
-/* --- Advice --- */
+/* --- Advice for the operator --- */
 
-/* Below feature level 5, the identity has only the members that formed the cluster. */
+/* True if the other voters are not a majority. Below feature level 5, the identity file lists only
+ * the initial members, so this is true only if there was one. */
 static bool lacks_majority(const struct findings *found)
 {
     if (found->cluster.n_members == 0) {

@@ -1,8 +1,8 @@
 /* Prepares a data directory for the start of its node: gathers the facts for plan.h, and carries
- * out what that decides. README.md has the design.
+ * out the resulting action. README.md has the design.
  *
- * A process that finds damage marks the directory and restarts itself. All else happens at startup,
- * so a crash at any point changes nothing. The functions wait for the disk. */
+ * A process that finds damage only marks the directory and restarts itself. All other steps run at
+ * startup, and can be repeated after a crash at any point. The functions block on disk I/O. */
 #ifndef HOLDFAST_RAFT_REPAIR_H
 #define HOLDFAST_RAFT_REPAIR_H
 
@@ -10,7 +10,8 @@
 
 #include "raft/model/data_directory.h"
 
-/* For the segments of the log (raft/log/disk.c), which is opened before anything may be deleted. */
+/* Free space that a repair needs for log segments (raft/log/disk.c), because the log is opened
+ * before any old data may be deleted. */
 #define REPAIR_FREE_BYTES (UINT64_C(96) << 20)
 
 struct repair_options {
@@ -20,26 +21,27 @@ struct repair_options {
     bool is_temporary;
 };
 
-/* How the node runs after repair_prepare(). */
+/* The result of repair_prepare(). */
 struct repair {
-    struct data_mark damage; /* Of what is set aside, if anything is. */
-    bool is_unfinished;      /* That has no replacement yet. */
+    struct data_mark damage; /* The "damaged" marker of the data in set-aside/, if any. */
+    bool is_unfinished;      /* The data in set-aside/ has no replacement yet. */
 };
 
-/* Before the node opens the directory: begin, continue or take back a repair. A marked directory
- * that cannot be repaired is left for identity_open() to refuse. STATUS_BUSY: another process uses
- * it. STATUS_IO, STATUS_PERMISSION, STATUS_DISK_FULL. */
+/* Begin, continue or undo a repair, before the node opens the directory. A marked directory that
+ * cannot be repaired is left for identity_open() to reject. Fails with STATUS_BUSY if another
+ * process uses the directory, or with STATUS_IO, STATUS_PERMISSION or STATUS_DISK_FULL. */
 MUST_USE enum status repair_prepare(const struct repair_options *options, struct repair *repair,
                                     struct error *error);
 
-/* Any thread. Will the next start repair the directory? It assumes the mark @found, unless that is
- * NULL. If not, @why_not is the reason. It changes nothing, and does not open the state, which can
- * still give a reason. */
+/* True if the next start will repair the directory; otherwise @why_not is the reason. If @found is
+ * not NULL, it is used instead of the "damaged" marker on disk. Changes nothing, and may run on any
+ * thread. Does not open the state, so the start can still refuse a repair because of the state. */
 bool repair_is_next(const struct repair_options *options, const struct data_mark *found,
                     struct error *why_not);
 
-/* Any thread. After damage that is not repaired: log the command that replaces this node, or that
- * restores the cluster from the repositories @archive if the other voters are no majority. */
+/* After damage that is not repaired, log the command that removes this member. If the other
+ * voters are no majority, log the command that restores the cluster from @archive instead. Any
+ * thread. */
 void repair_advise(const struct repair_options *options, const char *archive);
 
 #endif

@@ -25,7 +25,7 @@ struct path {
     char text[PATH_MAX];
 };
 
-/* A path that is too long is refused by whatever uses it. */
+/* Concatenate a path. An overlong path becomes "", so that system calls on it fail. */
 static struct path path_of(const char *directory, const char *middle, const char *entry)
 {
     struct path path;
@@ -37,7 +37,7 @@ static struct path path_of(const char *directory, const char *middle, const char
     return path;
 }
 
-/* STATUS_NOT_FOUND only if the disk says so. */
+/* lstat() @path. Returns STATUS_NOT_FOUND only if it certainly does not exist. */
 static enum status look(const struct path path, struct stat *facts, struct error *error)
 {
     if (lstat(path.text, facts) == 0) {
@@ -56,7 +56,7 @@ static enum status find(const struct path path, bool *exists, struct error *erro
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-/* Durably. What is not there was moved before, or never existed. */
+/* Rename durably. A missing @from is not an error: it was already moved, or never existed. */
 static enum status move(const struct path from, const struct path to, struct error *error)
 {
     enum status status;
@@ -85,7 +85,7 @@ static int is_entry(const struct dirent *entry)
     return strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0;
 }
 
-/* The term, the vote and the sightings stay in raft/. */
+/* Select the files in raft/ to set aside. The files with the term, vote and sightings stay. */
 static int is_of_log(const struct dirent *entry)
 {
     static const char *const kept[] = {"promise", "metadata1", "metadata2", "seen"};
@@ -119,7 +119,7 @@ static enum status move_entries(const struct path from, const struct path to,
     return status;
 }
 
-/* --- What is there --- */
+/* --- Reading the current stage --- */
 
 static struct path replaced_path(const char *directory, const struct set_aside *aside)
 {
@@ -186,7 +186,7 @@ static enum status move_log(const char *directory, struct error *error)
                                : status;
 }
 
-/* The damage explains why the state differed, so the mark "diverged" goes too. */
+/* Also removes the marker "diverged", because the damage explains why the state differed. */
 static enum status move_state(const char *directory, struct error *error)
 {
     enum status status = file_tree_remove(directory, "/" IDENTITY_DIVERGED, error);
@@ -200,8 +200,8 @@ static enum status move_state(const char *directory, struct error *error)
     return status;
 }
 
-/* The mark moves last and returns first, so that the offline commands refuse a directory that has
- * only half of a part. */
+/* The marker "damaged" is moved aside last and moved back first, so that offline commands reject a
+ * directory whose state or log is only partly there. */
 enum status set_aside_move(const char *directory, enum data_part part, struct error *error)
 {
     const struct path moving = path_of(directory, MOVING, "");
@@ -216,7 +216,8 @@ enum status set_aside_move(const char *directory, enum data_part part, struct er
     return status == STATUS_OK ? move(moving, path_of(directory, DONE, ""), error) : status;
 }
 
-/* The node has created empty directories. They go while the stage still says so. */
+/* Delete the directories that the node has created in place of @part. This must precede the rename
+ * to set-aside.new, because an undo that resumes at SET_ASIDE_MOVING skips this step. */
 static enum status begin_undo(const char *directory, enum data_part part, struct error *error)
 {
     const struct path done = path_of(directory, DONE, "");
@@ -272,8 +273,8 @@ enum status set_aside_undo(const char *directory, const struct set_aside *aside,
 
 /* --- Deleting --- */
 
-/* The marker gets its name only after its time is on disk. With this machine's time, it could make
- * the data expire at once. */
+/* The marker's mtime holds the cluster time, and is synced before the marker gets its final name.
+ * An mtime from the local clock could make the old data expire immediately. */
 enum status set_aside_note_replaced(const char *directory, const struct set_aside *aside,
                                     uint64_t time_ms, struct error *error)
 {
@@ -315,7 +316,7 @@ enum status set_aside_delete_data(const char *directory, bool *had_data, struct 
     return status;
 }
 
-/* Release 0.5.0 noted the time of a wall clock, which may have been far ahead. */
+/* Uses the absolute difference: release 0.5.0 stored wall-clock time, which may be far ahead. */
 bool set_aside_is_due(const struct set_aside *aside, uint64_t time_ms)
 {
     const uint64_t then_ms = aside->replaced_ms;
