@@ -34,7 +34,7 @@ static bool find_space(const struct archiver_status *statuses, size_t n, char *t
     return false;
 }
 
-/* A small local repository beside a large shared one is the usual setup. */
+/* Warn only if no repository has room: a small local one beside a large shared one is normal. */
 static bool find_retention(const struct archiver_status *statuses, size_t n, char *text)
 {
     const struct archiver_status *best = NULL;
@@ -81,7 +81,8 @@ static bool find_restore(const struct archiver_status *statuses, size_t n, char 
     return false;
 }
 
-/* The node's own repository never has the backups of the cluster that it was restored from. */
+/* If there is a shared repository, the local one causes no warning after a restore, because it
+ * never has the backups of the cluster that this one was restored from. */
 static bool find_exposed(const struct archiver_status *statuses, size_t n, char *text)
 {
     bool has_shared = false;
@@ -108,8 +109,8 @@ static bool find_exposed(const struct archiver_status *statuses, size_t n, char 
     return false;
 }
 
-/* A shared repository is named first. Without --cluster, the command would also prune the other
- * clusters in it. */
+/* Prefer to name a shared repository in the warning. The suggested command needs --cluster, or it
+ * would also prune the other clusters in that repository. */
 static bool find_lowered(const struct archiver_status *statuses, size_t n, char *text)
 {
     const struct archiver_status *found = NULL;

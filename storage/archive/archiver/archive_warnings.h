@@ -1,5 +1,5 @@
-/* Warnings that the archive is going to break a promise, from the status of a node's archivers.
- * Pure. */
+/* Derives operator warnings from the status of a node's archivers, when the archive is about to
+ * miss one of its guarantees. No I/O. */
 #ifndef HOLDFAST_STORAGE_ARCHIVE_ARCHIVE_WARNINGS_H
 #define HOLDFAST_STORAGE_ARCHIVE_ARCHIVE_WARNINGS_H
 
@@ -10,7 +10,7 @@ enum archive_warning {
     ARCHIVE_WARNING_RETENTION, /* No repository has room for the configured number of days. */
     ARCHIVE_WARNING_RESTORE,   /* A restore from a repository would exceed the target. */
     ARCHIVE_WARNING_EXPOSED,   /* New writes cannot be restored before the next full backup. */
-    ARCHIVE_WARNING_LOWERED,   /* A lower retention is going to delete backups. */
+    ARCHIVE_WARNING_LOWERED,   /* A lowered --archive-retention will delete backups. */
     ARCHIVE_WARNING_DIFFERS,   /* The node that archives has a lower retention than this one. */
     ARCHIVE_WARNING_OVERDUE,   /* Expired backups stay until a test restore succeeds. */
     ARCHIVE_WARNINGS
@@ -18,10 +18,10 @@ enum archive_warning {
 
 #define ARCHIVE_WARNING_BYTES 1024u
 
-/* The word for programs. */
+/* Return the machine-readable code of @warning, such as "archive-space-low". */
 const char *archive_warning_code(enum archive_warning warning);
 
-/* True if @warning applies; @text is then its sentence. */
+/* Return true if @warning applies, and write its message to @text. */
 bool archive_warning_find(enum archive_warning warning, const struct archiver_status *statuses,
                           size_t n, char text[ARCHIVE_WARNING_BYTES]);
 

@@ -1,13 +1,13 @@
-/* Which job (job.h) runs next, and what follows from its result. One runs at a time.
+/* Chooses the archiver's next job (job.h), and handles its result. One job runs at a time.
  *
  *   a test restore is due      JOB_TEST
  *   a full backup is due       JOB_EXPORT_LIVE for a small state, a first backup or a gap; else
  *                              JOB_RESTORE, then JOB_EXPORT_COPY
  *
- * What can go wrong:
- * - The copy cannot be restored, is damaged or has no room: JOB_EXPORT_LIVE takes its place. If
- *   the cause may be temporary, the copy gets a second attempt first.
- * - Any job fails: the status reports it until a later attempt succeeds.
+ * Failures:
+ * - If the copy cannot be restored, is damaged or does not fit, JOB_EXPORT_LIVE runs instead. If
+ *   the cause may be transient, the restore is retried once first.
+ * - The status reports any failed job until a later attempt succeeds.
  *
  * Incremental backups continue in all these cases. */
 #include <errno.h>
@@ -24,14 +24,15 @@
 
 #define RETRY_MS      1000u
 #define RETRY_MOST_MS 60000u
-#define RELOCK_TURNS  3u /* In which another archiver can take the lock. */
+#define RELOCK_TURNS  3u /* Turns to wait before relocking, so other archivers get the lock. */
 #define HOUR_MS       (3600ull * 1000)
-/* Hours of work are not abandoned because the repository is unreachable for a few minutes. */
+/* How long jobs on a large state retry, so that a short outage does not discard hours of work. */
 #define LARGE_PATIENCE_MS (HOUR_MS / 2)
 
 /* --- One large copy at a time, for all archivers of the node --- */
 
-/* False: another archiver has the lock. Where locks do not work, copies may overlap. */
+/* Returns false only if another archiver holds the lock. On a file system without working locks,
+ * several archivers may therefore have a copy at once. */
 static bool lock_work_directory(const struct archiver *archiver, int operation, int *fd)
 {
     *fd = open(archiver->work_directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -74,7 +75,8 @@ void archiver_end_jobs(struct archiver *archiver)
         jobs->relock_ms = clock_ms() + RELOCK_TURNS * archiver_turn_ms(archiver);
     }
     unlock_work_directory(&jobs->lock_fd);
-    archiver->prunes_on = false; /* The catalog's orphans may have become a backup. */
+    /* Make pruning reload the catalog: its orphan segments may now belong to a complete backup. */
+    archiver->prunes_on = false;
     jobs->running = NULL;
     jobs->kind = JOB_NONE;
     jobs->waiting_since_ms = 0;
@@ -85,7 +87,7 @@ void archiver_end_jobs(struct archiver *archiver)
 static void report(struct archiver *archiver, const char *what, struct error error,
                    char failure[ERROR_MAX_TEXT])
 {
-    (void)error_prefix(&error, "%s failed", what); /* Only its text is used. */
+    (void)error_prefix(&error, "%s failed", what); /* Only the text is used. */
     if (strcmp(failure, error.text) != 0) {
         log_warn("archive", "repository=%s: %s", archiver->status.url, error.text);
     }
@@ -106,7 +108,8 @@ static void postpone_test(struct archiver *archiver, uint64_t most_ms)
     }
 }
 
-/* The pause includes the time of the failed attempt, so that attempts do not occupy the disk. */
+/* Schedule the retry of a failed full backup. The delay includes the duration of the failed
+ * attempt, so that retries do not keep the disk busy. */
 static void postpone_full(struct archiver *archiver)
 {
     struct archiver_jobs *jobs = &archiver->jobs;
@@ -123,7 +126,8 @@ static bool may_be_temporary(enum status status)
            status == STATUS_UNCERTAIN;
 }
 
-/* A repository that refuses the copy's backup would refuse that of the live state too. */
+/* True if the failed job should fall back to JOB_EXPORT_LIVE. That is pointless if the repository
+ * rejected the backup, because it would reject a backup of the live state too. */
 static bool needs_live_state(const struct archiver *archiver, enum job_kind kind,
                              enum status status)
 {
@@ -200,7 +204,7 @@ static void finish_restore(struct archiver *archiver, const struct job_result *r
     }
 }
 
-/* The repository may have kept less than it was given. */
+/* Finish a full backup. Check the new listing first: the repository may have lost some objects. */
 static void finish_export(struct archiver *archiver, const struct job_result *result)
 {
     const struct catalog_full *full = find_full(archiver, result->full_directory);
@@ -243,7 +247,8 @@ enum status archiver_finish_job(struct archiver *archiver, struct error *error)
             return status;
         }
     }
-    archiver_set_activity(archiver, archiver->job_activity); /* Until this turn ends. */
+    /* Keep reporting the job's activity until this turn ends. */
+    archiver_set_activity(archiver, archiver->job_activity);
     result = *job_result(jobs->running);
     job_close(jobs->running);
     jobs->running = NULL;
@@ -264,11 +269,12 @@ enum status archiver_finish_job(struct archiver *archiver, struct error *error)
     return STATUS_OK;
 }
 
-/* --- When a test restore is due, and to which point --- */
+/* --- Scheduling test restores --- */
 
 #define VERIFY_RANGE_MS (24 * HOUR_MS)
 
-/* A point of the last day, so that every kind of way there is tried at some time. */
+/* Pick a random time within the last day, so that over time all kinds of restore path are
+ * tested. */
 static uint64_t draw_point_ms(struct archiver *archiver)
 {
     const struct catalog *catalog = &archiver->catalog;
@@ -279,7 +285,7 @@ static uint64_t draw_point_ms(struct archiver *archiver)
         if (catalog->fulls[i - 1].is_whole && catalog->fulls[i - 1].time_ms <= begin_ms) {
             break;
         }
-        if (i == 1) { /* None is so old. */
+        if (i == 1) { /* No full backup is that old, so begin at the oldest. */
             begin_ms = catalog->fulls[0].time_ms;
         }
     }
@@ -306,7 +312,7 @@ bool archiver_verify_is_due(struct archiver *archiver)
 
 /* --- Starting --- */
 
-/* Choose the point to restore, and keep retention away from the backups that lead to it. */
+/* Choose the point to restore, and protect the backups that it needs from pruning. */
 static enum status plan_restore(struct archiver *archiver, struct job_options *options,
                                 struct error *error)
 {
@@ -355,12 +361,14 @@ static enum status launch(struct archiver *archiver, struct error *error)
     if (status != STATUS_OK) {
         return status;
     }
-    /* Retention counts from the time of a backup's contents, so that erased data leaves on time. */
+    /* Date the backup by its contents: retention counts from then, so erased data expires on
+     * time. */
     if (jobs->kind != JOB_EXPORT_COPY) {
         const uint64_t time_ms = archiver_time_ms(archiver);
 
         jobs->contents_ms = time_ms > position.time_ms ? time_ms : position.time_ms;
-        jobs->contents_ms += jobs->contents_ms == 0; /* 0 stands for an unreadable manifest. */
+        /* Avoid 0, which stands for an unreadable manifest. */
+        jobs->contents_ms += jobs->contents_ms == 0;
     }
     options.full.now_ms = jobs->contents_ms;
     memcpy(options.hash, jobs->hash, sizeof options.hash);

@@ -1,15 +1,15 @@
-/* Whether the repository still has what was archived. A PostgreSQL server that takes over from
- * another one may lack its last transactions, and a directory or bucket may be put back to an
- * earlier copy. To go on behind what is lost would leave a hole that nobody sees before a restore.
+/* Checks that the repository still has the archived backups. After a PostgreSQL failover, the last
+ * transactions may be missing, and a directory or bucket may be rolled back to an earlier copy.
+ * Continuing the chain after lost backups would leave a gap that only a restore reveals.
  *
- * What is lost is the newest, so one object tells: the one that was created last. It is looked at
- * in each interval, and once more behind each new delta, as the server may have changed while that
- * was created. If it is gone, the catalog is loaded anew: the chain goes on where it ends now, from
- * the journal, or else with a full.
+ * Such a loss affects the newest objects, so checking the last one is enough. It is checked in each
+ * interval, and after each new incremental backup, because the server may have changed during the
+ * upload. If it is gone, the catalog is reloaded, and the chain continues at its current end: from
+ * the journal if possible, or else with a full backup.
  *
- * Damage is different, because a name cannot be used twice: a new full makes the object
- * unnecessary. Each interval checks the header of the newest delta, and that the newest full is
- * there. Merging and the test restore read the rest. */
+ * A damaged object cannot be rewritten, because names are never reused, so a new full backup makes
+ * it unnecessary. Each interval checks the header of the newest incremental backup, and that the
+ * newest full backup exists. Merging and test restores read the rest. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -57,7 +57,7 @@ void archiver_note_damage(struct archiver *archiver, uint64_t index, const char 
     if (index == 0) {
         chain_state_trust_full(&archiver->chain, false);
     } else if (index > archiver->status.last_full.index) {
-        /* The listing does not show where the last delta ends. */
+        /* UINT64_MAX means the last incremental backup, whose end the listing does not show. */
         chain_state_note_hole(&archiver->chain, index == UINT64_MAX ? end_index : index);
     } else {
         return;
@@ -72,7 +72,8 @@ void archiver_note_damage(struct archiver *archiver, uint64_t index, const char 
     }
 }
 
-/* @last_full is known to have existed only while this node archives. */
+/* Report a broken or missing newest full backup. @last_full, the newest before the reload, is
+ * reliable only while this node is the one that archives (known_index != 0). */
 static void note_lost_full(struct archiver *archiver, const struct catalog_full *last_full)
 {
     const struct catalog *catalog = &archiver->catalog;
@@ -94,7 +95,7 @@ void archiver_note_losses(struct archiver *archiver, const struct catalog_full *
     uint64_t known_index = archiver->known_index;
 
     if (archiver->chain.hole_index > catalog_highest_index(catalog)) {
-        chain_state_forget_hole(&archiver->chain); /* What followed it is gone too. */
+        chain_state_forget_hole(&archiver->chain); /* The backups after the hole are gone too. */
     }
     note_lost_full(archiver, last_full);
     archiver->known_index = archiver_end_of_chain(archiver);
@@ -117,7 +118,7 @@ void archiver_note_losses(struct archiver *archiver, const struct catalog_full *
     archiver_unlock(archiver);
 }
 
-/* The manifest, and one segment after the other. */
+/* Check the newest full backup's manifest and one segment; each call checks the next segment. */
 static enum status find_full(struct archiver *archiver, struct error *error)
 {
     const struct catalog_full *full = &archiver->status.last_full;
@@ -133,7 +134,7 @@ static enum status find_full(struct archiver *archiver, struct error *error)
         names_segment(full->directory, archiver->next_segment++ % full->n_segments, name);
         status = archiver_find_object(archiver, name, error);
     }
-    if (status == STATUS_CORRUPT) { /* A listing would not show that. */
+    if (status == STATUS_CORRUPT) { /* Report now: reloading the catalog would not detect this. */
         archiver_note_damage(archiver, 0, error->text);
     }
     return status;

@@ -1,12 +1,12 @@
-/* Begins the chain of a restored cluster at the point from which it was restored (parent.h). */
+/* Links the chain of a restored cluster to the point that it was restored from (parent.h). */
 #include "base/os/log.h"
 #include "storage/archive/archiver/archiver_private.h"
 #include "storage/archive/feed/chain_reader.h"
 #include "storage/machine/machine.h"
 #include "storage/schema/feature.h"
 
-/* STATUS_NOT_FOUND: this repository cannot restore the old cluster up to that point. A restore from
- * a copy may have started after a gap. */
+/* Return STATUS_NOT_FOUND unless this repository can restore the old cluster up to @parent. The
+ * original restore does not prove that, because it may have continued a copy from after a gap. */
 static enum status find_old_chain(struct archiver *archiver, const struct parent *parent,
                                   struct error *error)
 {

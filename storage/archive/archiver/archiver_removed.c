@@ -1,5 +1,5 @@
-/* The chains of removed members in this node's own repository, such as the one that it wrote under
- * an earlier id. Nobody else applies the retention to them, so they would keep erased data. */
+/* Prunes the chains of removed members in this node's local repository, such as the node's own
+ * chain under an earlier id. No archiver maintains them, so they would keep erased data forever. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -15,7 +15,7 @@ static bool on_removed(void *data, const struct removed_member_row *row)
     return true;
 }
 
-/* Append their ids. */
+/* Append the ids of all removed members to @ids. */
 static enum status list_removed(struct store *store, struct buffer *ids, struct error *error)
 {
     struct view view = {.txn = NULL};
@@ -43,7 +43,7 @@ static enum status prune_chain(struct archiver *archiver, uint64_t id, struct er
 
     names_base(archiver->cluster_id, id, base);
     if (strcmp(base, archiver->base) == 0) {
-        return STATUS_OK; /* This node is being removed. */
+        return STATUS_OK; /* Keep the active chain: this node itself is being removed. */
     }
     status = catalog_load(archiver->repository, base, archiver->options.keys, &catalog, error);
     if (status != STATUS_OK) {
@@ -71,7 +71,8 @@ enum status archiver_prune_removed(struct archiver *archiver, struct error *erro
 
     while (status == STATUS_OK && reader.rest.size > 0) {
         status = prune_chain(archiver, wire_get_u64(&reader), error);
-        /* Such as a chain that was written with another key. */
+        /* Skip a chain that cannot be read, for example because it was encrypted with another
+         * key. */
         if (status == STATUS_PERMISSION || status == STATUS_CORRUPT || status == STATUS_MISMATCH ||
             status == STATUS_UNSUPPORTED) {
             log_warn("archive", "keeping the backups of a removed member repository=%s: %s",

@@ -1,14 +1,15 @@
-/* The retention that applies (retention_delay.h), and the marks that record the setting.
+/* Computes the effective retention (retention_delay.h), and records --archive-retention in marker
+ * objects ("marks") in the repository.
  *
- * Only the chosen node records a change. So a node that stands in, or was asked for one backup,
- * never shortens the retention. */
+ * Only the chosen writer records a change, so a node that temporarily takes over, or makes one
+ * requested backup, never shortens the retention. */
 #include "base/os/clock.h"
 #include "base/os/log.h"
 #include "storage/archive/archiver/archiver_private.h"
 #include "storage/archive/backup/marks.h"
 #include "storage/archive/retention/retention_delay.h"
 
-/* Marks hold whole days. 0: the policy is shorter, and is neither recorded nor delayed. */
+/* The setting in whole days. 0 means less than a day, which is neither recorded nor delayed. */
 static unsigned setting_days(const struct archiver *archiver)
 {
     return (unsigned)(archiver->options.retention.deltas_ms / RETENTION_DAY_MS);
@@ -45,7 +46,7 @@ void archiver_note_retention(struct archiver *archiver)
     const uint64_t now_ms = archiver_time_ms(archiver);
     const uint64_t prune_ms = archiver->options.schedule.prune_ms;
     const struct retention_delay delay = delay_at(archiver, now_ms);
-    /* When a delay has ended, its backups stay until the next pruning. */
+    /* After a delay ends, the backups that it protected remain until the next pruning. */
     const uint64_t kept_ms =
         delay_at(archiver, now_ms > prune_ms ? now_ms - prune_ms : 0).days * RETENTION_DAY_MS;
     const size_t n = catalog->n_retentions;
@@ -69,8 +70,8 @@ void archiver_note_retention(struct archiver *archiver)
     archiver_unlock(archiver);
 }
 
-/* A lack of space on the node says nothing about a repository elsewhere, and the node's own
- * repository makes room by itself. */
+/* Set was_full only if the repository itself is out of space. A full local disk says nothing about
+ * a remote repository, and the node's local repository frees space by itself. */
 void archiver_note_no_space(struct archiver *archiver, bool is_repository_full)
 {
     if (is_repository_full || (!archiver->is_local && archiver_shares_disk(archiver))) {
@@ -78,7 +79,7 @@ void archiver_note_no_space(struct archiver *archiver, bool is_repository_full)
     }
 }
 
-/* A mark with an old time would shorten the delay. */
+/* Wait until cluster time is current, because a mark with a stale time would shorten the delay. */
 static bool may_record_change(const struct archiver *archiver)
 {
     const struct archiver_options *options = &archiver->options;
@@ -87,7 +88,8 @@ static bool may_record_change(const struct archiver *archiver)
            (options->is_time_current == NULL || options->is_time_current(options->data));
 }
 
-/* A failure does not stop the backups. */
+/* Write a retention mark if one is needed. A failure is retried later, and does not stop
+ * backups. */
 static void record_setting(struct archiver *archiver, bool is_chosen)
 {
     const unsigned days = setting_days(archiver);
@@ -115,7 +117,8 @@ void archiver_update_retention(struct archiver *archiver, bool is_chosen)
 {
     record_setting(archiver, is_chosen);
     archiver_note_retention(archiver);
-    /* Operators lower the setting to make room, and new backups matter more than old ones. */
+    /* If the repository is full, apply a lowered retention immediately: operators lower it to make
+     * room, and new backups matter more than old ones. */
     if (archiver->marks.was_full && is_chosen && archiver->status.retention.until_ms != 0) {
         log_warn("archive",
                  "the repository is full, so the lower --archive-retention applies at once "

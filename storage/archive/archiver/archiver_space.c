@@ -1,5 +1,5 @@
-/* Disk space: what the next job needs, what old backups can give back, and what the status
- * forecasts from that. */
+/* Disk space of an archiver: how much the next job needs, how much pruning can free, and the
+ * resulting forecast in the status. */
 #include <inttypes.h>
 #include <libgen.h>
 #include <stdlib.h>
@@ -11,9 +11,10 @@
 #include "base/os/log.h"
 #include "storage/archive/archiver/archiver_private.h"
 
-/* A job holds one segment in a file, and stops one segment before the reserve. */
+/* A job's overhead: one segment in a work file, and one segment of margin above the reserve. */
 #define JOB_BYTES (2ull * REPOSITORY_OBJECT_BYTES)
-/* Writes continue inside the reserve, so incremental backups leave only this part of it free. */
+/* Incremental backups leave only 1/DELTA_RESERVE_PARTS of the disk reserve free, because client
+ * writes also continue within the reserve. */
 #define DELTA_RESERVE_PARTS 8u
 
 static uint64_t minus(uint64_t a, uint64_t b)
@@ -21,7 +22,7 @@ static uint64_t minus(uint64_t a, uint64_t b)
     return a > b ? a - b : 0;
 }
 
-/* UINT64_MAX if it is unknown. A path that cannot be used fails where it is written to. */
+/* Returns UINT64_MAX if the free space is unknown. An unusable path fails later, when written. */
 static uint64_t free_bytes(const char *path)
 {
     struct files_space space;
@@ -66,15 +67,15 @@ bool archiver_shares_disk(const struct archiver *archiver)
     if (path == NULL) {
         return false;
     }
-    parent = memory_copy_string(path); /* The first backup creates the directory itself. */
+    parent = memory_copy_string(path); /* Try the parent too: the first backup creates @path. */
     is_found = stat(path, &repository) == 0 || stat(dirname(parent), &repository) == 0;
     free(parent);
     return is_found && stat(archiver->work_directory, &work) == 0 &&
            work.st_dev == repository.st_dev;
 }
 
-/* A repository on this disk keeps the backup, so it may use the reserve only while temporary files
- * take that much space. */
+/* In a repository on this disk, the backup takes space permanently. It may then use the reserve
+ * only if it would fit above the reserve once the temporary files are gone. */
 enum status archiver_want_room_for_delta(const struct archiver *archiver, uint64_t bytes,
                                          struct error *error)
 {
@@ -94,7 +95,7 @@ static uint64_t needed_bytes(const struct archiver *archiver, enum job_kind kind
     if (kind == JOB_TEST || kind == JOB_RESTORE) {
         return JOB_BYTES + sizes->copy_bytes;
     }
-    /* Either the backup itself is on this disk, or the live state's image waits here. */
+    /* A full backup needs local space if it is stored on this disk, or spools the live state. */
     return JOB_BYTES +
            (kind == JOB_EXPORT_LIVE || archiver_shares_disk(archiver) ? sizes->full_bytes : 0);
 }
@@ -120,7 +121,7 @@ static uint64_t removable_bytes(const struct archiver *archiver)
     return bytes;
 }
 
-/* Whether the job lacks space only because of temporary files, and has not waited too long. */
+/* True if only temporary files keep the job from fitting, until JOB_SPACE_WAIT_MS has passed. */
 static bool waits_for_temporary(struct archiver *archiver, uint64_t bytes)
 {
     struct archiver_jobs *jobs = &archiver->jobs;
@@ -159,13 +160,13 @@ enum status archiver_make_room(struct archiver *archiver, enum job_kind kind, st
 
 /* --- The forecast --- */
 
-/* A warning is to come before the failure. */
+/* Add 10%, so that the warning comes before the failure. */
 static uint64_t with_margin(uint64_t bytes)
 {
     return bytes + bytes / 10;
 }
 
-/* The most that the next full backup takes on the node's disk at any time. */
+/* The peak space on the node's disk that making the next full backup requires. */
 static uint64_t peak_bytes(const struct archiver *archiver)
 {
     const struct catalog *catalog = &archiver->catalog;
@@ -175,7 +176,7 @@ static uint64_t peak_bytes(const struct archiver *archiver)
     if (!archiver->is_large || catalog->n_fulls == 0) {
         return needed_bytes(archiver, JOB_EXPORT_LIVE);
     }
-    /* After the restore, the backup that was tested before it can be removed. */
+    /* Once the restore has verified a newer backup, the previously verified one can be pruned. */
     if (archiver_gives_space_back(archiver) && tested + 1 < catalog->n_fulls &&
         !catalog->fulls[tested].is_pinned) {
         export_bytes = minus(export_bytes, catalog->fulls[tested].bytes);
@@ -221,7 +222,7 @@ enum status archiver_forecast(struct archiver *archiver, struct error *error)
     }
     archiver->is_large = state.used_bytes > archiver->options.large_bytes;
     archiver->sizes = forecast_sizes(&archiver->catalog, &state);
-    /* A running job has already taken a part of the space that it needs. */
+    /* Keep the old forecast while a job runs, because it has already used part of its space. */
     if (archiver->jobs.kind == JOB_NONE && !archiver_other_has_copy(archiver)) {
         forecast_space(archiver, &forecast);
     }

@@ -1,6 +1,5 @@
-/* A turn while another node writes the chain. This node follows the chain's end, so that its
- * journal keeps no more than it would need to continue from there, and takes over if that end lags.
- */
+/* The archiver's work while another node writes the chain. This node tracks the chain's end, so
+ * that its journal retains only the entries after it, and takes over if the chain falls behind. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -8,8 +7,10 @@
 #include "base/os/log.h"
 #include "storage/archive/archiver/archiver_private.h"
 
-#define STAND_IN_FOR_MS 600000U /* Afterwards, this node checks whether the other one writes. */
-#define RELOAD_PERIODS  5U /* Of schedule.stand_in_ms, between two loads of the whole catalog. */
+/* How long a takeover lasts before this node checks again whether the other node writes. */
+#define STAND_IN_FOR_MS 600000U
+/* Interval between reloads of the whole catalog, in multiples of schedule.stand_in_ms. */
+#define RELOAD_PERIODS 5U
 
 void archiver_hand_over(struct archiver *archiver)
 {
@@ -27,19 +28,20 @@ static uint64_t lag_ms(const struct archiver *archiver)
     return archiver->lag.since_ms == 0 ? 0 : clock_ms() - archiver->lag.since_ms;
 }
 
-/* Each listing of a directory walks all of it, and costs no fee. */
+/* True if listing only the new backups is enough. A directory is always reloaded in full, because
+ * any listing walks all of it anyway, and costs no request fees. */
 static bool may_follow_end(const struct archiver *archiver)
 {
     return archiver->n_retries == 0 && clock_ms() < archiver->reload_due_ms &&
            repository_path(archiver->repository) == NULL;
 }
 
-/* The other node may not reach the repository, or not know that it is the writer. It does no harm
- * if both write for a while. */
+/* Take over if the chain lags too far. The other node may be unable to reach the repository, or
+ * unaware that it is the writer. It is harmless if both nodes write for a while. */
 static enum status check_writer(struct archiver *archiver, struct error *error)
 {
     const uint64_t period_ms = archiver->options.schedule.stand_in_ms;
-    /* The nodes must not all take over at once. */
+    /* Add jitter, so that the nodes do not all take over at once. */
     const uint64_t most_ms = period_ms + (uint64_t)rand_r(&archiver->random) % (period_ms / 4 + 1);
     enum status status;
 
@@ -66,12 +68,13 @@ enum status archiver_watch_other(struct archiver *archiver, struct error *error)
     enum status status;
 
     chain_state_note(&archiver->chain, CHAIN_FORGOTTEN);
-    archiver->jobs.test_failure[0] = '\0'; /* The writer tries again. */
+    archiver->jobs.test_failure[0] = '\0'; /* Retrying failed jobs is now up to the writer. */
     archiver->jobs.full_failure[0] = '\0';
     archiver->marks.was_full = false;
     archiver->marks.skips_delay = false;
     archiver_give_up_merge(archiver);
-    /* After a failure, a turn that skips the check would count as a recovery. */
+    /* Never skip the check after a failure, because the turn would then be reported as a
+     * recovery. */
     if (archiver->n_retries == 0 && clock_ms() < archiver->watch_due_ms) {
         return STATUS_OK;
     }
@@ -79,6 +82,7 @@ enum status archiver_watch_other(struct archiver *archiver, struct error *error)
     archiver->known_index = 0; /* Only the writer reports losses. */
     status = check_writer(archiver, error);
     archiver->known_index = 0;
-    chain_state_note(&archiver->chain, CHAIN_FORGOTTEN); /* The writer keeps changing it. */
+    /* Reload before writing, because the other node keeps changing the chain. */
+    chain_state_note(&archiver->chain, CHAIN_FORGOTTEN);
     return status == STATUS_OK ? archiver_forecast(archiver, error) : status;
 }

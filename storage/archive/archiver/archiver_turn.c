@@ -1,5 +1,5 @@
-/* One turn of the node that archives: check the chain, take the result of a job, prune, make the
- * incremental backups, start the next job, and merge. Nothing here waits for a job. */
+/* One iteration ("turn") of the archiving node: check the chain, collect a job's result, prune,
+ * make incremental backups, start the next job, and merge. Nothing here waits for a job. */
 #include <inttypes.h>
 
 #include "base/os/clock.h"
@@ -16,7 +16,8 @@ static bool delta_is_due(const struct archiver *archiver, bool is_forced)
             archiver->lag.bytes >= DELTA_BYTES);
 }
 
-/* All deltas that are due, up to the step that is the last one now, so that the turn ends. */
+/* Make all incremental backups that are due. Stops at the journal's end at the time of the call, so
+ * that the turn ends even under constant writes. */
 static enum status make_deltas(struct archiver *archiver, bool is_forced, struct error *error)
 {
     struct journal_statistics journal;
@@ -24,9 +25,10 @@ static enum status make_deltas(struct archiver *archiver, bool is_forced, struct
 
     journal_statistics(archiver->options.journal, &journal);
     if (archiver->chain.history !=
-        CHAIN_OWN) { /* The journal may have reached the chain's end just now. */
+        CHAIN_OWN) { /* The journal may have just reached the chain's end. */
         status = archiver_check_end(archiver, error);
-        status = status == STATUS_NOT_FOUND ? STATUS_IO : status; /* It is no gap in the journal. */
+        /* Callers would mistake STATUS_NOT_FOUND for a gap in the journal. */
+        status = status == STATUS_NOT_FOUND ? STATUS_IO : status;
     }
     archiver_note_lag(archiver);
     while (status == STATUS_OK && !archiver_is_canceled(archiver) &&
@@ -38,7 +40,7 @@ static enum status make_deltas(struct archiver *archiver, bool is_forced, struct
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* Whether the newest full is after the gap, and the journal has the steps that follow it. */
+/* True if the newest full backup is after the gap, and the journal has the entries after it. */
 static bool can_skip_gap(struct archiver *archiver)
 {
     const uint64_t index = archiver->status.last_full.index;
@@ -47,8 +49,9 @@ static bool can_skip_gap(struct archiver *archiver)
            archiver_journal_continues(archiver, index);
 }
 
-/* A damaged delta may seem to go beyond the full until another one follows it. So that one begins
- * with the full's last step, and need not wait for the next write. */
+/* Continue the chain at the newest full backup. A damaged incremental backup seems to extend past
+ * it until another one follows. In that case the next one starts with the full backup's last entry,
+ * so that it can be written without waiting for a new write. */
 static void skip_gap(struct archiver *archiver)
 {
     const uint64_t damaged_index = archiver->catalog.end_damage_index;
@@ -109,7 +112,7 @@ static enum chain_fault fault_of(const struct archiver *archiver)
     return chain_state_fault(&archiver->chain, archiver->status.last_full.index);
 }
 
-/* The chain needs a full backup of the live state. */
+/* True if the chain needs a full backup of the live state. */
 static bool is_broken(const struct archiver *archiver)
 {
     return !archiver_has_full(archiver) || fault_of(archiver) != CHAIN_SOUND;
@@ -130,7 +133,8 @@ static void note_exposure(struct archiver *archiver)
     archiver_unlock(archiver);
 }
 
-/* Otherwise the journal could overflow during each backup that is to repair the chain. */
+/* Lift the journal's size limit while a job repairs a broken chain, and until the backlog is
+ * archived. Otherwise the journal could overflow during each such backup, and cause a new gap. */
 void archiver_lift_journal_limit(struct archiver *archiver, bool is_archiving)
 {
     const bool is_lifted =
@@ -144,7 +148,8 @@ void archiver_lift_journal_limit(struct archiver *archiver, bool is_archiving)
     }
 }
 
-/* A node that stands in leaves full backups to the chosen one, unless that one fails to write. */
+/* True if this node should start a full backup. A node that has temporarily taken over leaves
+ * scheduled full backups to the chosen writer, unless that node fails to write. */
 static bool wants_full(const struct archiver *archiver, bool is_chosen)
 {
     const struct archiver_options *options = &archiver->options;
@@ -163,14 +168,15 @@ static bool wants_full(const struct archiver *archiver, bool is_chosen)
            options->is_substitute(options->data, archiver->status.url);
 }
 
-/* A restored copy must contain all that was executed, so the incremental backups come first. */
+/* Make the incremental backups before starting a job, because a restored copy must contain all
+ * executed entries. */
 static enum status back_up(struct archiver *archiver, const struct archiver_turn *turn,
                            bool may_test, struct error *error)
 {
     const bool begins_full =
         wants_full(archiver, turn->is_chosen) && !archiver_other_has_copy(archiver);
     const bool is_test_due = may_test && archiver_verify_is_due(archiver);
-    /* A test restore may choose a point before the newest full. */
+    /* A test restore may choose a point before the newest full backup, so archive those entries. */
     const bool is_forced =
         begins_full || turn->is_asked ||
         (is_test_due && archiver->status.last_full.index > archiver_end_of_chain(archiver));
@@ -229,12 +235,13 @@ enum status archiver_take_turn(struct archiver *archiver, const struct archiver_
     const bool may_test = turn->is_chosen && archiver->jobs.kind == JOB_NONE;
     enum status status = check_chain(archiver, turn->is_asked, error);
 
-    /* A chain that is ahead of this node may turn out to have another history. */
+    /* Write nothing while the chain is ahead of this node: it may belong to another history. */
     if (status != STATUS_OK || archiver->chain.ahead_since_ms != 0) {
         return status;
     }
     archiver_update_retention(archiver, turn->is_chosen);
-    status = archiver_prune_when_due(archiver, error); /* First: it may make room for the rest. */
+    /* Prune first, because that may free space for the other steps. */
+    status = archiver_prune_when_due(archiver, error);
     if (status == STATUS_OK) {
         status = archiver_forecast(archiver, error);
     }

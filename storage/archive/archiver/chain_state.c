@@ -3,7 +3,8 @@
 void chain_state_note(struct chain_state *state, enum chain_event event)
 {
     static const enum chain_history next[][CHAIN_MATCHED + 1] = {
-        /* After: forgotten, loaded, doubted, matched. */
+        /* Rows are the current state. Columns are the events FORGOTTEN, LOADED, DOUBTED,
+         * MATCHED. */
         [CHAIN_UNKNOWN] = {CHAIN_UNKNOWN, CHAIN_UNCHECKED, CHAIN_UNKNOWN, CHAIN_UNKNOWN},
         [CHAIN_UNCHECKED] = {CHAIN_UNKNOWN, CHAIN_UNCHECKED, CHAIN_UNCHECKED, CHAIN_OWN},
         [CHAIN_OWN] = {CHAIN_UNKNOWN, CHAIN_OWN, CHAIN_UNCHECKED, CHAIN_OWN},

@@ -1,14 +1,15 @@
 #include "storage/archive/archiver/full_due.h"
 
-/* Deltas that are executed so soon need no full. */
+/* A replay time below this never triggers a full backup. */
 #define LEAST_REPLAY_MS 10000u
 
-/* At most one fifth of the time goes into fulls: they take processor time and disk from writes. */
+/* Spend at most a fifth of the time on full backups, which compete with writes for CPU and disk. */
 #define REST_FACTOR 4u
 
 bool full_is_due(const struct archiver_schedule *schedule, const struct full_costs *costs)
 {
-    /* Executing deltas takes longer than importing what they lead to. */
+    /* The replay must take at least a third of the import time. That is enough to justify a new
+     * full backup, because importing data is faster than replaying it. */
     uint64_t least_ms =
         costs->import_ms / 3 > LEAST_REPLAY_MS ? costs->import_ms / 3 : LEAST_REPLAY_MS;
 

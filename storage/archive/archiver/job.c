@@ -19,7 +19,7 @@
 #include "storage/archive/restore/restore.h"
 
 #define SPACE_CHECK_BYTES (8u << 20)
-#define LONGEST_SLEEP_MS  50u /* Before the job checks whether it was canceled. */
+#define LONGEST_SLEEP_MS  50u /* Longest sleep between two checks for cancellation. */
 
 struct job {
     struct job_options options;
@@ -33,7 +33,7 @@ struct job {
     struct repository *repository;
     struct pace pace;
     uint64_t begun_ms;
-    uint64_t unchecked_bytes; /* Of work since the free space was last checked. */
+    uint64_t unchecked_bytes; /* Bytes processed since the free space was last checked. */
     struct job_result result;
 };
 
@@ -44,8 +44,9 @@ static bool is_canceled(void *data)
     return atomic_load(&job->is_canceled);
 }
 
-/* The archiver only estimated the space that the job needs, and clients keep writing. A job pauses
- * while temporary files take that space, unless it holds a read transaction of the live state. */
+/* Recheck the free space, because the archiver only estimated the job's needs, and clients keep
+ * writing. If temporary files use the missing space, the job waits for them, except for
+ * JOB_EXPORT_LIVE, which holds a read transaction on the live state. */
 static enum status check_space(struct job *job, struct error *error)
 {
     const struct job_options *options = &job->options;
@@ -67,7 +68,7 @@ static enum status check_space(struct job *job, struct error *error)
                              options->reserve_bytes >> 20);
         }
         clock_sleep_ms(LONGEST_SLEEP_MS);
-        job->begun_ms += LONGEST_SLEEP_MS; /* The forecast needs the time of the work alone. */
+        job->begun_ms += LONGEST_SLEEP_MS; /* Forecasts must not include the wait. */
     }
 }
 
@@ -92,12 +93,12 @@ static enum status on_work(void *data, uint64_t bytes, struct error *error)
     return check_space(job, error);
 }
 
-/* --- The backups of the newest point --- */
+/* --- Verifying the backups needed for the newest point --- */
 
 struct check {
     struct job *job;
-    uint64_t index;      /* Up to which they are readable. */
-    struct error damage; /* The last one. */
+    uint64_t index;      /* The backups are readable up to this log index. */
+    struct error damage; /* The error of the last skipped object. */
 };
 
 static enum status on_checked_bytes(void *data, struct slice content, struct error *error)
@@ -119,7 +120,8 @@ static void on_skip(void *data, const char *why)
 {
     struct check *check = data;
 
-    (void)error_set(&check->damage, STATUS_CORRUPT, "%s", why); /* Used if nothing replaces it. */
+    /* Reported later, unless other objects have the same entries. */
+    (void)error_set(&check->damage, STATUS_CORRUPT, "%s", why);
 }
 
 static enum status check_from(const struct chain_reader *chain, const struct catalog_full *full,
@@ -149,7 +151,8 @@ static enum status check_from(const struct chain_reader *chain, const struct cat
                      check->index + 1);
 }
 
-/* A test restore stops at a random point, but a disaster needs the newest one. */
+/* Read all backups that the newest point needs. A test restore stops at a random point, but
+ * disaster recovery needs the newest one. */
 static enum status check_newest(struct job *job, struct error *error)
 {
     struct check check = {.job = job};
@@ -171,7 +174,7 @@ static enum status check_newest(struct job *job, struct error *error)
         job->result.has_damage = chain_walk_skips(status);
     }
     catalog_close(&chain.catalog);
-    job->begun_ms = clock_ms(); /* The forecast needs the time of the restore alone. */
+    job->begun_ms = clock_ms(); /* Exclude this check from the duration that forecasts use. */
     return status;
 }
 
@@ -207,7 +210,7 @@ static enum status restore_copy(struct job *job, struct restore_facts *facts, st
         .spare_bytes = job->options.reserve_bytes + job->options.full.expected_bytes,
         .is_temporary = true,
         .or_latest = true,
-        .n_threads = 1, /* Each takes 16 MiB. */
+        .n_threads = 1, /* Each read-ahead thread uses 16 MiB. */
         .data = job,
         .is_canceled = is_canceled,
         .patience_ms = job->options.patience_ms,
@@ -242,7 +245,8 @@ static enum status test_restore(struct job *job, struct error *error)
     if (status == STATUS_OK) {
         status = restore_copy(job, &facts, error);
     }
-    if (status != STATUS_OK || facts.full_directory[0] == '\0') { /* A parent gets no mark. */
+    /* A restore that started from the chain's parent has no full backup to mark as verified. */
+    if (status != STATUS_OK || facts.full_directory[0] == '\0') {
         return status;
     }
     memcpy(result->full_directory, facts.full_directory, sizeof result->full_directory);
@@ -298,7 +302,8 @@ enum status job_read_hash(struct store *store, uint64_t hash[2], struct error *e
     return status;
 }
 
-/* The copy must have the live state's hash, and the export compares the records with that hash. */
+/* Make a full backup of the restored copy. The copy's hash must equal the live state's, and the
+ * export checks the records against that hash. */
 static enum status export_copy(struct job *job, struct error *error)
 {
     const struct store_options options = {.directory = job->options.copy_directory,
@@ -380,7 +385,8 @@ enum status job_start(const struct job_options *options, struct job **job, struc
 
     CHECK(options->kind != JOB_NONE);
     started->options = *options;
-    (void)snprintf(started->base, sizeof started->base, "%s", options->full.base); /* Both fit. */
+    /* Neither string can be truncated. */
+    (void)snprintf(started->base, sizeof started->base, "%s", options->full.base);
     (void)snprintf(started->cluster_id, sizeof started->cluster_id, "%s", options->full.cluster_id);
     status = thread_start(&started->thread, "backup", run, started, error);
     if (status != STATUS_OK) {
