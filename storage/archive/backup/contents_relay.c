@@ -1,6 +1,5 @@
-/* A first request asks the other node for one byte, to learn the backup's size and tag. A second
- * one streams the range that the receiver chose, on the condition that the tag is still the same.
- */
+/* A first HTTP request fetches one byte from the other node, to learn the backup's size and ETag. A
+ * second request streams the range that the receiver chose, with If-Match on that ETag. */
 #include "storage/archive/backup/contents_relay.h"
 
 #include <inttypes.h>
@@ -14,19 +13,19 @@
 
 #define CONNECT_MS 3000u
 #define STALL_S    3600u
-/* All nodes of the cluster have this name in a certificate of its authority. The certificate of
- * --tls-cert is for clients. */
+/* The TLS server name between nodes. Every node has a certificate for it, signed by the cluster's
+ * authority. The certificate from --tls-cert is only for clients. */
 #define NODE_NAME "node.holdfast.invalid"
 
 struct relay {
     const struct image_receiver *receiver;
     struct exchange_client *client;
     char url[sizeof "https:///v1/archives//content" + LIMIT_ADDRESS_BYTES + CONTENTS_ID_BYTES];
-    char authorization[sizeof "Bearer " + NODE_TOKEN_BYTES]; /* Empty: none. */
-    char etag[IMAGE_TAG_BYTES + 2]; /* With its quotes; empty until the first response. */
+    char authorization[sizeof "Bearer " + NODE_TOKEN_BYTES]; /* Empty if no token is sent. */
+    char etag[IMAGE_TAG_BYTES + 2]; /* Includes the quotes; empty until the first response. */
     struct image_label label;
-    struct image_range rest; /* Of the current request. */
-    bool has_begun;          /* The head of its response was checked. */
+    struct image_range rest; /* The part of the requested range that has not arrived yet. */
+    bool has_begun;          /* The headers of the current response were checked. */
 };
 
 static enum status status_of_answer(unsigned status)
@@ -62,7 +61,7 @@ static enum status wrong_range(struct error *error)
     return error_set(error, STATUS_IO, "the response does not have the requested range");
 }
 
-/* Check that the response has the requested range, and read the label from its head. */
+/* Check that the response has the requested range, and fill in the label from its headers. */
 static bool read_head(struct relay *relay, const struct exchange_answer *answer)
 {
     struct image_label *label = &relay->label;
@@ -81,11 +80,11 @@ static bool read_head(struct relay *relay, const struct exchange_answer *answer)
     label->bytes = strtoull(range + size, NULL, 10);
     label->revision = strtoull(relay->etag + 1, NULL, 10);
     (void)snprintf(label->tag, sizeof label->tag, "%.*s", (int)strlen(relay->etag) - 2,
-                   relay->etag + 1); /* Fits. */
+                   relay->etag + 1); /* Cannot be truncated. */
     return label->bytes >= relay->rest.end;
 }
 
-/* Checks the next bytes, and drops them. */
+/* Check that the received bytes are within the requested range, and count them without storing. */
 static enum status count_bytes(void *data, const struct exchange_answer *answer, struct slice bytes,
                                struct error *error)
 {
@@ -126,7 +125,7 @@ static enum status get_range(struct relay *relay, struct image_range wanted,
     relay->rest = wanted;
     relay->has_begun = false;
     (void)snprintf(range, sizeof range, "bytes=%" PRIu64 "-%" PRIu64, wanted.first,
-                   wanted.end - 1); /* Fits. */
+                   wanted.end - 1); /* Cannot be truncated. */
     if (relay->etag[0] != '\0') {
         fields[request.n_fields++] = (struct name_value){"if-match", relay->etag};
     }
@@ -155,7 +154,8 @@ static enum status get_backup(struct relay *relay, struct error *error)
     return range.first == range.end ? STATUS_OK : get_range(relay, range, pass_bytes, error);
 }
 
-/* A node of 0.7.0 or earlier copies and verifies the whole backup before it responds. */
+/* Return the stall timeout in seconds. It grows with the state, because a node of release 0.7.0 or
+ * earlier copies and verifies the whole backup before it responds. */
 static unsigned stall_s(const struct contents_options *options)
 {
     uint64_t rate = options->bytes_per_second < LIMIT_TRANSFER_RATE ? options->bytes_per_second
@@ -168,7 +168,7 @@ static unsigned stall_s(const struct contents_options *options)
     return STALL_S + (unsigned)(4 * store.used_bytes / rate);
 }
 
-/* A node that has an authority talks only to nodes that have the same one. */
+/* If this node has cluster keys (an authority), it uses TLS, and the other node must share them. */
 enum status contents_relay(const struct contents_options *options,
                            const struct contents_source *source,
                            const struct image_receiver *receiver, struct error *error)
@@ -193,9 +193,10 @@ enum status contents_relay(const struct contents_options *options,
         exchange.ca = buffer_slice(&ca);
         exchange.connect_to = source->api_address;
     }
+    /* The URL cannot be truncated. */
     (void)snprintf(relay.url, sizeof relay.url, "%s://%s/v1/archives/%s/content",
                    authority == NULL ? "http" : "https",
-                   authority == NULL ? source->api_address : NODE_NAME, source->id); /* Fits. */
+                   authority == NULL ? source->api_address : NODE_NAME, source->id);
     relay.client = exchange_open(&exchange);
     status = get_backup(&relay, error);
     exchange_close(relay.client);

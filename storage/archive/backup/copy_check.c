@@ -6,7 +6,7 @@
 #include "storage/archive/backup/parent.h"
 #include "storage/archive/repository/repository_private.h"
 
-/* A repository that has only the fetched object, so that the usual readers can check it. */
+/* A stub repository that serves only the fetched object, so that the usual readers can check it. */
 struct fetched {
     struct repository repository;
     int fd;
@@ -47,7 +47,7 @@ enum status copy_check(const struct repository *source, const char *name, int fd
     struct delta_facts facts;
     struct parent parent;
 
-    CHECK(names_parse(name, &parsed)); /* Only such names are copied. */
+    CHECK(names_parse(name, &parsed)); /* Only objects with valid names are copied. */
     switch (parsed.kind) {
     case NAMES_SEGMENT:
         return object_read(&segment, error);

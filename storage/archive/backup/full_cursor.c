@@ -4,13 +4,13 @@
 
 #include "base/core/memory.h"
 
-/* Of data that looks like a piece and fails its checksum, for one step of the search. */
+/* A probe gives up after this many bytes that look like pieces but fail their checksum. */
 #define FALSE_PIECE_BYTES (8ull * IMAGE_MAX_PIECE_BYTES)
 
-/* The first piece that starts in or after one MiB of the image. */
+/* A sample for the binary search: the first piece at or after a given MiB of the image. */
 struct probe {
     uint64_t offset;
-    struct buffer key; /* Its first; empty: there are no more records. */
+    struct buffer key; /* The piece's first key; empty if no records follow. */
 };
 
 struct full_cursor {
@@ -18,14 +18,14 @@ struct full_cursor {
     const char *directory;
     const struct manifest *manifest;
     struct image_reader *reader;
-    struct probe **probes; /* For each MiB; NULL: not read yet. */
+    struct probe **probes; /* One per MiB of the image; NULL until it is read. */
     size_t n_probes;
-    uint64_t offset;        /* Of the next piece. */
-    struct buffer window;   /* The blocks that were read last, ... */
-    uint64_t window_offset; /* ... and their place in the image. */
+    uint64_t offset;        /* Image offset of the next piece. */
+    struct buffer window;   /* The most recently read blocks. */
+    uint64_t window_offset; /* Image offset of the window. */
 };
 
-/* --- Bytes --- */
+/* --- Reading the image --- */
 
 static enum status on_block(void *data, struct slice content, struct error *error)
 {
@@ -56,7 +56,7 @@ static enum status extend_window(struct full_cursor *cursor, struct error *error
                      repository_url(reading.repository));
 }
 
-/* The image from @offset on: at least @size bytes, unless it ends before. */
+/* Point @bytes at the image from @offset on: at least @size bytes, unless the image ends first. */
 static enum status get_bytes(struct full_cursor *cursor, uint64_t offset, size_t size,
                              struct slice *bytes, struct error *error)
 {
@@ -65,7 +65,8 @@ static enum status get_bytes(struct full_cursor *cursor, uint64_t offset, size_t
     uint64_t in_segment = offset;
     uint64_t block_offset;
 
-    (void)manifest_find_segment(cursor->manifest, &in_segment); /* Its number is not needed. */
+    /* Only the offset within the segment is needed. */
+    (void)manifest_find_segment(cursor->manifest, &in_segment);
     block_offset = offset - in_segment % OBJECT_BLOCK_BYTES;
     if (offset < cursor->window_offset || offset >= cursor->window_offset + cursor->window.size) {
         buffer_clear(&cursor->window);
@@ -85,7 +86,8 @@ static enum status get_bytes(struct full_cursor *cursor, uint64_t offset, size_t
     return STATUS_OK;
 }
 
-/* What claims to be a piece at @offset, unverified. Without a valid head, only those bytes. */
+/* Read the apparent piece at @offset, without verifying its checksum. If its header is invalid,
+ * @piece has only the header's bytes. */
 static enum status get_piece(struct full_cursor *cursor, uint64_t offset, struct slice *piece,
                              struct error *error)
 {
@@ -103,7 +105,7 @@ static enum status get_piece(struct full_cursor *cursor, uint64_t offset, struct
 
 /* --- The search --- */
 
-/* Advance @offset to the next magic number. STATUS_END: there is none. */
+/* Advance @offset to the next magic number. Returns STATUS_END if there is none. */
 static enum status find_magic(struct full_cursor *cursor, uint64_t *offset, struct error *error)
 {
     const size_t size = sizeof IMAGE_MAGIC - 1;
@@ -135,7 +137,8 @@ static enum status take_first_key(void *data, struct slice key, struct slice pay
     return STATUS_END;
 }
 
-/* Values can contain the magic number, but not a checksum that depends on the state's hash. */
+/* Find the first real piece from probe->offset on. Stored values can contain the magic number, but
+ * not a valid checksum, which depends on the state's hash. */
 static enum status read_probe(struct full_cursor *cursor, struct probe *probe, struct error *error)
 {
     for (uint64_t false_bytes = 0; false_bytes <= FALSE_PIECE_BYTES; probe->offset++) {

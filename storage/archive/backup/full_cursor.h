@@ -1,10 +1,10 @@
-/* Reading some records of a full backup by their keys, without an index.
+/* Looks up records in a full backup by key, without an index.
  *
- * An image is sorted by key, its segments consist of blocks of a fixed size that can be read and
- * verified separately, and each of its pieces starts with a magic number and has a checksum that
+ * An image is sorted by key, and its segments consist of fixed-size blocks that can be read and
+ * verified separately. Each piece of the image starts with a magic number, and has a checksum that
  * ties it to this image. A binary search therefore finds a key in about log2(MiB) reads of 1 MiB.
  *
- * One thread, which may wait for the repository. */
+ * Not thread-safe. The functions block on the repository. */
 #ifndef HOLDFAST_STORAGE_ARCHIVE_FULL_CURSOR_H
 #define HOLDFAST_STORAGE_ARCHIVE_FULL_CURSOR_H
 
@@ -17,9 +17,9 @@ struct full_cursor *full_cursor_open(struct repository *repository, const char *
                                      const struct manifest *manifest,
                                      const struct master_keys *keys);
 
-/* Call @cb for each record of the next piece, after skipping most of the pieces that have only keys
- * before @key. STATUS_END: there are no more records. STATUS_UNSUPPORTED: users' values imitate so
- * many pieces that the search gave up. Others as object_read(). */
+/* Skip most pieces that have only keys before @key, and call @cb for each record of the next piece.
+ * Returns STATUS_END if no records are left, and STATUS_UNSUPPORTED if the search gave up because
+ * too many stored values look like pieces. Otherwise fails like object_read(). */
 MUST_USE enum status full_cursor_next(struct full_cursor *cursor, struct slice key,
                                       image_record_cb cb, void *data, struct error *error);
 

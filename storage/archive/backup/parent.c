@@ -44,7 +44,7 @@ bool parent_decode(struct slice bytes, struct parent *parent)
     return true;
 }
 
-/* --- In the state --- */
+/* --- The local record in the state --- */
 
 enum status parent_remember(struct store *store, const struct parent *parent, struct error *error)
 {
@@ -83,7 +83,7 @@ enum status parent_recall(struct store *store, const char *cluster_id, struct pa
                                            status_text(status));
 }
 
-/* --- In a repository --- */
+/* --- The object PARENT in a repository --- */
 
 enum status parent_create(struct repository *repository, const char *base,
                           const struct parent *parent, const char *work_directory,
@@ -112,7 +112,7 @@ enum status parent_create(struct repository *repository, const char *base,
         status = repository_create(repository, name, &content, error);
     }
     buffer_close(&facts);
-    (void)close(fd); /* It has no name. */
+    (void)close(fd); /* An unnamed temporary file, so errors do not matter. */
     return status;
 }
 

@@ -1,5 +1,5 @@
-/* The parent of a restored cluster's chain: the point of the old cluster's chain at which it
- * begins. With it, the new cluster's writes can be restored before its first full backup is
+/* The parent of a restored cluster's chain: the point in the old cluster's chain that it was
+ * restored from. With it, the new cluster's writes can be restored before its first full backup is
  * complete.
  *
  * A restore keeps the parent in a local record of the state, and the first node's archiver copies
@@ -8,7 +8,7 @@
  *   u32-prefixed new cluster id and old base, u64 old index, u64[2] old hash, u64 time in ms,
  *   u64 index, term and revision
  *
- * Any thread that may wait for the repository. */
+ * Callable from any thread that may block on the repository. */
 #ifndef HOLDFAST_STORAGE_ARCHIVE_PARENT_H
 #define HOLDFAST_STORAGE_ARCHIVE_PARENT_H
 
@@ -16,8 +16,8 @@
 #include "storage/kv/store.h"
 
 struct parent {
-    char cluster_id[NAMES_CLUSTER_BYTES + 1]; /* Of the new cluster. */
-    char old_base[NAMES_BASE_BYTES];          /* "": it was not restored from an archive. */
+    char cluster_id[NAMES_CLUSTER_BYTES + 1]; /* The new cluster's id. */
+    char old_base[NAMES_BASE_BYTES]; /* The old chain; "" if not restored from an archive. */
     uint64_t old_index;
     uint64_t old_hash[2];
     uint64_t time_ms;
@@ -30,14 +30,17 @@ struct parent {
 void parent_encode(const struct parent *parent, struct buffer *bytes);
 bool parent_decode(struct slice bytes, struct parent *parent);
 
-/* Commit the record; the flush of rebase() makes it durable. As txn_begin_write(). */
+/* Write @parent to the state. It is durable after rebase() flushes. Fails like
+ * txn_begin_write(). */
 MUST_USE enum status parent_remember(struct store *store, const struct parent *parent,
                                      struct error *error);
-/* STATUS_NOT_FOUND: this state was not restored as the first one of @cluster_id. */
+/* Read the parent from the state. Returns STATUS_NOT_FOUND unless cluster @cluster_id was created
+ * by restoring or recovering this very state. */
 MUST_USE enum status parent_recall(struct store *store, const char *cluster_id,
                                    struct parent *parent, struct error *error);
 
-/* The object of the chain @base. As repository_create() and object_read(). */
+/* Create or read the object PARENT of the chain @base. The functions fail like
+ * repository_create() and object_read(). */
 MUST_USE enum status parent_create(struct repository *repository, const char *base,
                                    const struct parent *parent, const char *work_directory,
                                    struct error *error);

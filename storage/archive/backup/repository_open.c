@@ -40,7 +40,7 @@ enum status repository_open(const struct repository_options *options,
             return status;
         }
     }
-    /* What is wrong with it may be a password, so it is not repeated. */
+    /* Do not quote the URL in the message, because it may contain a password. */
     return error_set(error, STATUS_INVALID,
                      "the URL of a repository must start with file://, s3:// or postgres://");
 }
