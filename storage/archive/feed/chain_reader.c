@@ -10,7 +10,7 @@
 struct splitter {
     uint64_t skip_bytes;
     struct buffer piece;
-    size_t piece_bytes; /* 0 until its head is complete. */
+    size_t piece_bytes; /* Size of the current piece; 0 until its header is complete. */
     object_content_cb cb;
     void *data;
 };
@@ -107,12 +107,12 @@ enum status chain_reader_level(const struct chain_reader *chain, const char *dir
     return STATUS_OK;
 }
 
-/* --- Steps --- */
+/* --- Log entries --- */
 
 struct walk {
     const struct chain_reader *chain;
     struct chain_position position;
-    delta_step_cb cb; /* NULL: only headers are read. */
+    delta_step_cb cb; /* NULL to read only the objects' headers. */
     void *data;
 };
 
@@ -124,12 +124,14 @@ static enum status on_step(void *data, const struct step *step, struct error *er
     if (step->index <= walk->position.index) {
         return STATUS_OK;
     }
-    next.first_index = walk->position.index + 1; /* A run without entries may start earlier. */
+    /* A step may cover a run of indexes that starts before the position, so clip it. */
+    next.first_index = walk->position.index + 1;
     walk->position.index = step->index;
     return walk->cb(walk->data, &next, error);
 }
 
-/* Advances the position if the object has later steps. Damage is only reported. */
+/* Read one object, and advance the position if it has later entries. An unusable object is
+ * reported to on_skip(), and is not an error. */
 static enum status visit(struct walk *walk, const char *name, uint64_t bytes, struct error *error)
 {
     const struct chain_reader *chain = walk->chain;

@@ -13,7 +13,8 @@
 
 #define QUEUED_BYTES    (4U << 20)
 #define DAMAGED_BACKUPS 8U
-/* Requests to servers have their own timeouts, but a network file system can hang. */
+/* Fail a feed that delivers nothing for this long. Requests to servers have their own timeouts, but
+ * a network file system can hang. */
 #define STALL_MS 600000U
 
 struct item {
@@ -26,21 +27,22 @@ struct feed {
     struct feed_request request;
     pthread_t thread;
     atomic_bool is_stopped;
-    uint64_t taken_ms; /* Of the last item, or the start. */
-    /* Guarded by the mutex. */
+    uint64_t taken_ms; /* When the last item was taken, or else when the feed started. */
+    /* The remaining fields are guarded by feeds->mutex. */
     struct queue items;
     size_t queued_bytes;
-    struct feed_backup backup; /* Zeroed until one is chosen. */
-    enum status status;        /* What feed_take() returns when the queue is empty. */
+    struct feed_backup backup; /* Zeroed until a backup is chosen. */
+    enum status status;        /* Returned by feed_take() when the queue is empty. */
     struct error error;
 };
 
 struct feeds {
     struct feeds_options options;
-    struct feed *slots[FEEDS_MAX]; /* A stopped feed stays until its slot is needed. */
+    struct feed *slots[FEEDS_MAX]; /* A stopped feed is freed only when its slot is reused. */
     pthread_mutex_t mutex;
     pthread_cond_t has_room;
-    char damaged[DAMAGED_BACKUPS][NAMES_BYTES]; /* A ring, guarded by the mutex. */
+    /* A ring of the directories of damaged full backups, guarded by the mutex. */
+    char damaged[DAMAGED_BACKUPS][NAMES_BYTES];
     unsigned n_damaged;
 };
 
@@ -74,7 +76,8 @@ enum status feed_put(void *feed, struct slice bytes, struct error *error)
     struct item *item;
 
     lock(self);
-    while (self->queued_bytes >= QUEUED_BYTES) { /* feed_stop() empties the queue. */
+    /* feed_stop() also ends this wait, by emptying the queue. */
+    while (self->queued_bytes >= QUEUED_BYTES) {
         CHECK(pthread_cond_wait(&self->feeds->has_room, &self->feeds->mutex) == 0);
     }
     if (feed_is_stopped(self)) {
@@ -95,7 +98,7 @@ void feed_note_damage(struct feed *feed, const char *directory)
 
     lock(feed);
     (void)snprintf(feeds->damaged[feeds->n_damaged++ % DAMAGED_BACKUPS], NAMES_BYTES, "%s",
-                   directory); /* Fits. */
+                   directory); /* Cannot be truncated. */
     unlock(feed);
 }
 
@@ -203,7 +206,7 @@ enum status feed_start(struct feeds *feeds, const struct feed_request *request, 
     return STATUS_OK;
 }
 
-/* Why nothing is available. With the lock held. */
+/* Return the status and error for a feed that has nothing available. The mutex must be held. */
 static enum status explain(const struct feed *feed, struct error *error)
 {
     if (feed->status == STATUS_BUSY && clock_ms() - feed->taken_ms > STALL_MS) {
@@ -227,7 +230,7 @@ enum status feed_backup(struct feed *feed, struct feed_backup *backup, struct er
     return status;
 }
 
-/* With the lock held. */
+/* Move the first queued item to @bytes. False if the queue is empty. The mutex must be held. */
 static bool pop(struct feed *feed, struct buffer *bytes)
 {
     struct link *link = queue_pop(&feed->items);

@@ -4,7 +4,7 @@
 
 #include "storage/archive/feed/feed.h"
 
-/* All of these run on the feed's thread. */
+/* All functions below run on the feed's thread. */
 
 /* Produce all items of @feed. */
 MUST_USE enum status feed_produce(struct feed *feed, const struct feeds_options *options,
@@ -12,10 +12,10 @@ MUST_USE enum status feed_produce(struct feed *feed, const struct feeds_options 
 
 bool feed_is_stopped(void *feed);
 void feed_set_backup(struct feed *feed, const struct feed_backup *backup);
-/* Queue a copy of @bytes when there is room. STATUS_CANCELED: the feed was stopped. */
+/* Queue a copy of @bytes, waiting for room. Returns STATUS_CANCELED if the feed was stopped. */
 MUST_USE enum status feed_put(void *feed, struct slice bytes, struct error *error);
 
-/* The feeds of a node remember the last few full backups in which they found damage. */
+/* Record or look up a damaged full backup. A node's feeds share a list of the last few. */
 void feed_note_damage(struct feed *feed, const char *directory);
 bool feed_knows_damage(struct feed *feed, const char *directory);
 

@@ -11,8 +11,8 @@
 #include "storage/machine/machine.h"
 #include "storage/schema/feature.h"
 
-#define PATIENCE_MS 20000U /* With a server that does not answer. */
-#define BEHIND_MS   500U   /* Another member may have archived what this node executes next. */
+#define PATIENCE_MS 20000U /* How long to retry a server that does not respond. */
+#define BEHIND_MS   500U   /* Time for this node to catch up if the archive is ahead of it. */
 
 /* Executing a byte of an incremental backup takes several times as long as copying a byte of the
  * state. */
@@ -24,12 +24,12 @@ struct source {
     const struct feed_request *request;
     struct chain_reader chain;
     struct buffer batch;
-    bool has_begun; /* Something was produced, so no other repository can be tried. */
+    bool has_begun; /* Output has started, so no other repository can be tried. */
 };
 
-/* --- This node's history --- */
+/* --- Comparing the chain with this node's history --- */
 
-/* The step after index @after, without its entry. */
+/* Read the journal's step after index @after, with an empty step->entry. False if there is none. */
 static bool find_step(struct journal *journal, uint64_t after, struct step *step)
 {
     struct buffer steps = BUFFER_EMPTY;
@@ -53,8 +53,8 @@ static enum status compare_hash(const struct chain_position *end, const uint64_t
     return STATUS_OK;
 }
 
-/* Can this node supply everything after @end? A cluster that was cloned or rolled back may share
- * its chain with another history. */
+/* Check that this node can supply all entries after @end, and that the hashes agree there. A cloned
+ * or rolled-back cluster may share its chain with another history. */
 static enum status check_continued(const struct source *source, const struct chain_position *end,
                                    struct error *error)
 {
@@ -81,10 +81,10 @@ static enum status check_continued(const struct source *source, const struct cha
     if (find_step(source->options->journal, end->index - 1, &step) && step.index == end->index) {
         return compare_hash(end, step.hash, error);
     }
-    return STATUS_OK; /* The receiver compares the hash after the next step. */
+    return STATUS_OK; /* No hash is available here; the receiver checks the next entry's hash. */
 }
 
-/* --- Steps --- */
+/* --- Log entries --- */
 
 static enum status put_batch(struct source *source, struct error *error)
 {
@@ -117,7 +117,8 @@ static enum status produce_steps(struct source *source, struct error *error)
     }
     status = chain_reader_steps(&source->chain, after, on_step, source, error);
     if (source->batch.size > 0) {
-        return put_batch(source, error); /* After a failure, the next feed continues from here. */
+        /* Deliver the partial batch even after a failure; the next feed continues from there. */
+        return put_batch(source, error);
     }
     if (status == STATUS_OK && !source->has_begun) {
         return error_set(error, STATUS_NOT_FOUND, "no backup has the entry after index %" PRIu64,
@@ -137,7 +138,8 @@ static bool is_candidate(const struct source *source, const struct catalog_full 
            !feed_knows_damage(source->feed, full->directory);
 }
 
-/* The journal counts whole files, and most of the first may be archived. */
+/* Estimate the journal's bytes after index @after. One file's size is subtracted, because the
+ * journal counts whole files, and most of the first one may be archived already. */
 static uint64_t unarchived_bytes(const struct source *source, uint64_t after)
 {
     uint64_t bytes = journal_bytes_after(source->options->journal, after);
@@ -145,7 +147,7 @@ static uint64_t unarchived_bytes(const struct source *source, uint64_t after)
     return bytes > LIMIT_JOURNAL_FILE_BYTES ? bytes - LIMIT_JOURNAL_FILE_BYTES : 0;
 }
 
-/* A snapshot is better if much was written or deleted since the backup. */
+/* Return STATUS_TOO_LARGE if a snapshot is cheaper, because much has changed since the backup. */
 static enum status check_recent(const struct source *source, const struct manifest *manifest,
                                 uint64_t step_bytes, struct error *error)
 {
@@ -209,7 +211,8 @@ static enum status produce_pieces(struct source *source, const struct catalog_fu
     return status;
 }
 
-/* After damage in the middle of a backup, the next feed tries the older ones. */
+/* Send the newest usable full backup. If it turns out to be damaged after output has started, this
+ * feed fails, and the next feed tries the older backups. */
 static enum status produce_full(struct source *source, struct error *error)
 {
     const struct catalog *catalog = &source->chain.catalog;
