@@ -176,7 +176,7 @@ static void write_upsert(const struct mirror_layout *layout, struct buffer *sql)
     }
     buffer_append_format(sql, " FROM new_%s ON CONFLICT ", layout->name);
     append_key(layout, sql);
-    if (layout->columns == events) { /* They never change. */
+    if (layout->columns == events) { /* Events are immutable. */
         buffer_append_string(sql, " DO NOTHING");
         return;
     }
@@ -187,8 +187,8 @@ static void write_upsert(const struct mirror_layout *layout, struct buffer *sql)
     }
 }
 
-/* Programs of feature level 4 cannot write to a table with the column "parent". So the first child
- * adds it, which proves that none of them is left. */
+/* Versions with feature level 4 cannot write to a table with the column "parent". So the column is
+ * added only with the first child task, whose existence proves that all nodes were upgraded. */
 static void write_task_upsert(const struct mirror_layout *without_parent, struct buffer *sql)
 {
     buffer_append_string(sql,

@@ -1,6 +1,6 @@
 /* A cursor lists the locations (ctid) of the rows, so each table is read once. Repeating a DELETE
  * with a LIMIT would instead scan past all rows that the transaction has already deleted. The
- * locations are stable, because only the holder of the position's lock writes to the tables. */
+ * locations are stable, because every writer must first lock the mirror's position row. */
 #include "storage/archive/mirror/mirror_delete.h"
 
 #include <stdio.h>
@@ -8,7 +8,7 @@
 #include "base/core/buffer.h"
 #include "storage/archive/postgres/postgres_statement.h"
 
-#define SQL_BYTES 160 /* Every statement in this file fits. */
+#define SQL_BYTES 160 /* Large enough for every statement in this file. */
 
 static enum status delete_rows(struct postgres_connection *connection, const char *table,
                                const PGresult *rows, struct error *error)
@@ -32,7 +32,7 @@ static enum status delete_rows(struct postgres_connection *connection, const cha
     return status;
 }
 
-/* STATUS_END: the cursor has no more rows. */
+/* Delete the cursor's next batch of rows. Returns STATUS_END if no rows are left. */
 static enum status delete_next(struct postgres_connection *connection, const char *table,
                                struct error *error)
 {

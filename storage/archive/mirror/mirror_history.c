@@ -8,13 +8,14 @@ enum status mirror_history_stamp(struct view *view, struct mirror_position *posi
     enum status status = change_read(view->txn, position->revision, &set);
 
     if (status == STATUS_OK) {
-        position->time_ms = set.time_ms; /* A copy has the time at which it began. */
+        /* Use the revision's own time: a full copy has only set the time at which it began. */
+        position->time_ms = set.time_ms;
     }
     position->updated_ms = view->state->time_ms;
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-/* STATUS_MISMATCH: in this history, @revision cannot have a time within these bounds. */
+/* Return STATUS_MISMATCH if, in this history, @revision cannot have a time within these bounds. */
 static enum status check_revision(struct view *view, uint64_t revision, uint64_t earliest_ms,
                                   uint64_t latest_ms)
 {
@@ -26,7 +27,8 @@ static enum status check_revision(struct view *view, uint64_t revision, uint64_t
     }
     status = change_read(view->txn, revision, &set);
     if (status != STATUS_OK) {
-        /* The cluster was idle for an hour, or the next round finds a gap and copies anyway. */
+        /* An expired change record is no mismatch: either the cluster was idle for an hour, or the
+         * next round finds a gap in the change log and copies everything anyway. */
         return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
     return set.revision == revision && set.time_ms >= earliest_ms && set.time_ms <= latest_ms

@@ -1,9 +1,9 @@
-/* Whether a mirror's position belongs to this cluster's history. After all disks were reverted to a
- * snapshot, the cluster has the same id, and uses the lost revisions again for other changes.
+/* Checks that a mirror's position belongs to this cluster's history. After all disks were reverted
+ * to a snapshot, the cluster has the same id, and reuses the lost revisions for other changes.
  *
  * Within one history, a revision has the same time on all nodes, and time never decreases. So the
- * times in a position identify its history. Both functions fail with STATUS_CORRUPT or
- * STATUS_UNSUPPORTED. Any thread. */
+ * times in a position identify its history. Both functions can fail with STATUS_CORRUPT or
+ * STATUS_UNSUPPORTED, and may run on any thread. */
 #ifndef HOLDFAST_STORAGE_ARCHIVE_MIRROR_HISTORY_H
 #define HOLDFAST_STORAGE_ARCHIVE_MIRROR_HISTORY_H
 
@@ -13,7 +13,8 @@
 /* Set the times of a @position that is about to be committed. */
 MUST_USE enum status mirror_history_stamp(struct view *view, struct mirror_position *position);
 
-/* STATUS_MISMATCH: @position is from another history. A node that merely lags never gets that. */
+/* Return STATUS_MISMATCH if @position is from another history. A node that is merely behind
+ * @position never gets this error. */
 MUST_USE enum status mirror_history_check(struct view *view,
                                           const struct mirror_position *position);
 
