@@ -2,7 +2,7 @@
 
 static const struct setting {
     const char *assignment;
-    int since_version; /* As PQserverVersion(). */
+    int since_version; /* The oldest server version that supports it, as in PQserverVersion(). */
     bool needs_session;
 } settings[] = {
     {"lock_timeout = '10s'", 0, false},
@@ -22,7 +22,8 @@ void postgres_settings_write(const struct postgres_connection *connection, struc
     const char *set = connection->is_pooled ? "SET LOCAL" : "SET";
     const char *const *more = connection->schema->settings;
 
-    /* Only this schema, so that no other table is mistaken for ours. Its name needs no escaping. */
+    /* Search only our schema, so that no other table is mistaken for ours. The schema's name needs
+     * no escaping. */
     buffer_append_format(sql, "%s search_path = \"%s\"", set, connection->url->schema);
     for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++) {
         if (PQserverVersion(connection->pg) >= settings[i].since_version &&

@@ -65,18 +65,18 @@ static void add(struct postgres_targets *targets, const struct postgres_target *
     postgres_target_copy(&targets->list[targets->n++], target);
 }
 
-/* --- Names --- */
+/* --- Resolving host names --- */
 
-/* A lookup, on a loop of its own. */
+/* One DNS lookup, which runs on its own event loop. */
 struct search {
     uv_loop_t loop;
     uv_timer_t timer;
     const struct repository_options *repository;
     uint64_t end_ms;
-    struct lookup *lookup; /* NULL: it has ended. */
+    struct lookup *lookup; /* NULL once the lookup has completed. */
     struct sockaddr_storage found[LOOKUP_MAX_SOCKETS];
     unsigned n;
-    struct error error; /* Why there are none. */
+    struct error error; /* Why no address was found. */
     bool is_canceled;
 };
 
@@ -131,7 +131,7 @@ static void look_up(struct search *search, const char *host)
     CHECK(uv_loop_close(&search->loop) == 0);
 }
 
-/* Each address of @named, whose host is a name. */
+/* Resolve the host name of @named, and add one target per address, or one target with the error. */
 static enum status add_addresses(struct postgres_targets *targets,
                                  const struct postgres_target *named, uint64_t limit_ms,
                                  const struct repository_options *repository, struct error *error)
@@ -158,14 +158,15 @@ static enum status add_addresses(struct postgres_targets *targets,
     return STATUS_OK;
 }
 
-/* --- Hosts --- */
+/* --- The URL's host list --- */
 
-/* As libpq takes it: from the URL, or else from the environment. */
+/* Return a connection parameter as libpq would: from the URL, or else from the environment. */
 static const char *value_of(const PQconninfoOption *options, const char *keyword, bool has_service)
 {
     const char *value;
 
-    while (strcmp(options->keyword, keyword) != 0) { /* libpq knows all that are asked for. */
+    /* The loop ends, because all callers pass keywords that libpq defines. */
+    while (strcmp(options->keyword, keyword) != 0) {
         options++;
     }
     value = options->val;
@@ -175,7 +176,8 @@ static const char *value_of(const PQconninfoOption *options, const char *keyword
     return value == NULL || value[0] == '\0' ? NULL : value;
 }
 
-/* The nth of a list; of a port, the only one is that of all. */
+/* Return a copy of element @n of a comma-separated @list, or NULL if it is empty. A single port
+ * applies to all hosts. */
 static char *nth(const char *list, unsigned n, bool is_port)
 {
     char *element =
@@ -202,11 +204,12 @@ static bool is_name(const char *host)
 {
     struct in6_addr address;
 
-    return host != NULL && host[0] != '/' && host[0] != '@' && /* These are Unix sockets. */
+    /* A host that begins with '/' or '@' is a Unix socket. */
+    return host != NULL && host[0] != '/' && host[0] != '@' &&
            inet_pton(AF_INET, host, &address) != 1 && inet_pton(AF_INET6, host, &address) != 1;
 }
 
-/* So that the last of @n_left names has a turn before @end_ms. */
+/* Return the timeout of one lookup, so that all @n_left remaining names get time before @end_ms. */
 static uint64_t share_of(uint64_t limit_ms, uint64_t end_ms, unsigned n_left)
 {
     uint64_t now_ms = clock_ms();
@@ -219,7 +222,7 @@ enum status postgres_targets_find(const PQconninfoOption *options, uint64_t limi
                                   uint64_t end_ms, const struct repository_options *repository,
                                   struct postgres_targets *targets, struct error *error)
 {
-    /* Its file, which only libpq reads, comes before the environment. */
+    /* With a service, ignore the environment: libpq's service file takes precedence over it. */
     bool has_service = value_of(options, "service", false) != NULL;
     const char *hosts = value_of(options, "host", has_service);
     const char *addresses = value_of(options, "hostaddr", has_service);

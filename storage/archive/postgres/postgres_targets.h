@@ -1,5 +1,5 @@
-/* The servers that a URL may mean: each of its hosts, and of each name every address. libpq itself
- * would go on to the next one only when a server refuses, which a machine that hangs does not. */
+/* Expands a URL into the servers to try: every address of every host. libpq itself tries the next
+ * server only when one refuses the connection, which a hanging machine never does. */
 #ifndef HOLDFAST_STORAGE_ARCHIVE_POSTGRES_TARGETS_H
 #define HOLDFAST_STORAGE_ARCHIVE_POSTGRES_TARGETS_H
 
@@ -8,12 +8,12 @@
 #include "base/core/error.h"
 #include "storage/archive/repository/repository.h"
 
-/* What libpq is given for one server; NULL: as libpq finds it by itself. */
+/* The libpq connection parameters of one server. A NULL parameter is left to libpq. */
 struct postgres_target {
     char *host;
     char *address;
     char *port;
-    char *mistake; /* Why the name has no address; NULL: it has one. */
+    char *mistake; /* The error if the host name could not be resolved, else NULL. */
 };
 
 struct postgres_targets {
@@ -21,10 +21,10 @@ struct postgres_targets {
     unsigned n;
 };
 
-/* In the order of the URL, of which @options are; there is at least one. Looks names up, for
- * @limit_ms at most each, and all until @end_ms; one that is not found counts as a server, too:
- * libpq would look it up again, and wait for as long as the name server likes. STATUS_CANCELED, as
- * @repository wants. The caller ends with postgres_targets_close(). */
+/* List the servers of the parsed URL @options in order; there is at least one. Each DNS lookup may
+ * take @limit_ms, and all must end by @end_ms. An unresolved name is listed with its error, because
+ * libpq would resolve it again without a timeout. Returns STATUS_CANCELED if @repository's
+ * is_canceled() returns true. The caller must call postgres_targets_close(). */
 MUST_USE enum status postgres_targets_find(const PQconninfoOption *options, uint64_t limit_ms,
                                            uint64_t end_ms,
                                            const struct repository_options *repository,
@@ -32,10 +32,10 @@ MUST_USE enum status postgres_targets_find(const PQconninfoOption *options, uint
 
 bool postgres_target_is_same(const struct postgres_target *a, const struct postgres_target *b);
 
-/* Have @target, a zeroed one or a copy, be a copy of @from. */
+/* Replace @target, which must be zeroed or an earlier copy, with a deep copy of @from. */
 void postgres_target_copy(struct postgres_target *target, const struct postgres_target *from);
 void postgres_target_close(struct postgres_target *target);
 
-void postgres_targets_close(struct postgres_targets *targets); /* Accepts a zeroed one. */
+void postgres_targets_close(struct postgres_targets *targets); /* Accepts a zeroed struct. */
 
 #endif
