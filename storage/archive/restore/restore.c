@@ -1,4 +1,4 @@
-/* Tries the starts of a restore in turn, until one leads to the target. */
+/* Runs a restore: tries each starting point in turn, until one of them leads to the target. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -60,7 +60,7 @@ const struct restore_facts *restore_facts(const struct restore *restore)
     return &restore->facts;
 }
 
-/* --- Reports --- */
+/* --- Progress and error reports --- */
 
 void restore_tell(struct restore *restore, enum restore_phase phase, uint64_t bytes,
                   uint64_t of_bytes)
@@ -92,7 +92,8 @@ void restore_note_damage(struct restore *restore, const char *why, bool is_merge
     }
 }
 
-/* The catalog has already excluded these, although they would have been better starts. */
+/* Report the incomplete or damaged full backups that would have been better starting points than
+ * @start. They were never tried, so nothing else reports them. */
 static void report_broken_fulls(struct restore *restore, const struct restore_start *start)
 {
     const struct catalog *catalog = &start->chain->catalog;
@@ -131,7 +132,7 @@ static void on_store_damage(void *data, const char *what)
 {
     struct restore *restore = data;
 
-    (void)what; /* The call that has found it fails. */
+    (void)what; /* The store call that found the damage returns an error. */
     restore->facts.is_copy_damaged = true;
 }
 
@@ -179,7 +180,8 @@ void restore_end_attempt(struct restore *restore)
     *attempt = (struct restore_attempt){.chain = NULL};
 }
 
-/* *@may_retry: the failure concerns only this start, or the steps that follow it. */
+/* Restore from @start. Sets *@may_retry if the failure is specific to this starting point or to
+ * the log entries after it, so that another starting point may succeed. */
 static enum status run_from(struct restore *restore, const struct restore_start *start,
                             const char *directory, bool *may_retry, struct error *error)
 {
@@ -200,7 +202,8 @@ static enum status run_from(struct restore *restore, const struct restore_start 
     return status;
 }
 
-/* A start at or before the point where a replay got stuck would get stuck there too. */
+/* Return the first usable starting point from position @i on. Those at or before the index where a
+ * replay got stuck are skipped, because they would get stuck there too. */
 static size_t find_start(const struct restore *restore, size_t i)
 {
     while (i < restore->n_starts && restore->reachable.index != 0 &&

@@ -1,14 +1,14 @@
 /* Continues a restore from an existing copy of the state.
  *
- * Nothing is written to the copy until it is known to have the archive's history: the step or the
- * full backup at its index has the same time, or else the next step gives the recorded hash. */
+ * Nothing is written to the copy until it is known to share the archive's history: the log entry or
+ * full backup at its index has the same time, or else the next entry produces the recorded hash. */
 #include <inttypes.h>
 
 #include "base/text/timestamp.h"
 #include "storage/archive/backup/full.h"
 #include "storage/archive/restore/restore_private.h"
 
-/* What the archive recorded at the copy's index. */
+/* The time and state hash that the archive recorded at the copy's index. */
 struct recorded {
     bool is_found;
     uint64_t time_ms;
@@ -43,7 +43,8 @@ static enum status find_recorded(const struct chain_reader *chain, uint64_t inde
     return status;
 }
 
-/* A damaged node may have recorded a wrong hash, so only the time shows another history. */
+/* Compare the copy with the archive at the copy's index. Only a different time proves another
+ * history, because a damaged node may have recorded a wrong hash. */
 static enum status confirm_history(struct restore *restore, struct error *error)
 {
     const struct restore_facts *facts = &restore->facts;

@@ -1,4 +1,4 @@
-/* Restoring only the records of some sessions and items from a full backup. */
+/* Restores only the records of selected sessions and items from a full backup. */
 #include "storage/archive/backup/full.h"
 #include "storage/archive/backup/full_cursor.h"
 #include "storage/archive/restore/restore_private.h"
@@ -6,13 +6,13 @@
 #include "storage/kv/bulk.h"
 #include "storage/schema/feature.h"
 
-#define STEP_BYTES (8u << 20) /* Of records in memory. */
+#define STEP_BYTES (8u << 20) /* Flush buffered records at this size. */
 
 struct part {
     struct manifest manifest;
     struct needed_keys *needed;
     struct bulk *bulk;
-    struct buffer last_key; /* That was read. */
+    struct buffer last_key; /* The last key that was read from the backup. */
 };
 
 bool restore_is_at_full(const struct restore *restore)
@@ -29,7 +29,8 @@ bool restore_is_at_full(const struct restore *restore)
              restore->facts.end_index == catalog->last_index));
 }
 
-/* A later version may keep parts of a session in records that this one would leave out. */
+/* Reject a backup of a newer feature level, which may store parts of a session in records that this
+ * version would skip. */
 static enum status check_level(struct slice header)
 {
     unsigned level;

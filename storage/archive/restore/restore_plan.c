@@ -1,4 +1,4 @@
-/* Which chains a restore reads, where it may start, and whether its target exists. */
+/* Plans a restore: selects the chains, lists the starting points, and validates the target. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -11,7 +11,7 @@
 
 struct choice {
     struct restore *restore;
-    struct buffer clusters; /* Names, for a message. */
+    struct buffer clusters; /* The cluster ids found, for error messages. */
     char last_cluster[NAMES_CLUSTER_BYTES + 1];
     unsigned n_clusters;
 };
@@ -80,7 +80,7 @@ static enum status load_chains(struct restore *restore, struct error *error)
     return status;
 }
 
-/* The newest point of which the catalog has a readable description. */
+/* Return the chain's newest point according to its readable backups. */
 static struct restore_point end_of(const struct catalog *catalog)
 {
     struct restore_point end = {catalog->last_index, catalog->last_revision, catalog->last_time_ms};
@@ -107,7 +107,7 @@ static struct restore_point end_of_all(const struct restore *restore)
     return all;
 }
 
-/* An archive that is younger than the delay gives its oldest point. */
+/* Limit the target time to delay_ms before the archive's end, but not before its oldest point. */
 static void apply_delay(struct restore *restore)
 {
     struct restore_options *options = &restore->options;
@@ -133,7 +133,7 @@ static void apply_delay(struct restore *restore)
     }
 }
 
-/* --- The starts --- */
+/* --- Starting points --- */
 
 static bool precedes_target(const struct restore *restore, uint64_t index, uint64_t revision,
                             uint64_t time_ms)
@@ -169,7 +169,7 @@ static void add_starts(struct restore *restore, const struct chain_reader *chain
     }
 }
 
-/* The index of the chain's newest full backup before the target, plus one; 0: it has none. */
+/* Return 1 + the index of the chain's newest full backup up to the target, or 0 if it has none. */
 static uint64_t rank_of_full(const struct restore *restore, const struct catalog *catalog)
 {
     const struct restore_options *options = &restore->options;
@@ -269,7 +269,7 @@ enum status restore_check_reach(const struct restore *restore, const struct rest
     return STATUS_OK;
 }
 
-/* Another node's chain may have the same steps. */
+/* True if another node's chain has the entries that are damaged at the end of chain @damaged. */
 static bool is_end_elsewhere(const struct restore *restore, const struct catalog *damaged)
 {
     for (size_t i = 0; i < restore->n_chains; i++) {
@@ -282,7 +282,8 @@ static bool is_end_elsewhere(const struct restore *restore, const struct catalog
     return false;
 }
 
-/* An unusable backup still shows that the cluster got that far. */
+/* Set end_index and damaged_end. An unusable full backup also counts for end_index, because it
+ * proves that the cluster reached its index. */
 static void find_end(struct restore *restore, const struct restore_point *end)
 {
     restore->facts.end_index = end->index;

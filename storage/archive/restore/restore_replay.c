@@ -1,6 +1,6 @@
-/* Executes the steps after a state, up to the target. An unusable object is skipped: the steps that
- * it gave before the damage were intact, and another object, or another node's chain, may have the
- * rest. */
+/* Replays archived log entries onto a state, up to the target. An unusable object is skipped: the
+ * entries that it delivered before the damage were intact, and another object, or another node's
+ * chain, may have the rest. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,7 +10,7 @@
 #include "storage/archive/backup/ahead.h"
 #include "storage/archive/restore/restore_private.h"
 
-/* Executing an entry reads and writes about so many times its size in pages. */
+/* Executing an entry causes page I/O of about this many times the entry's size. */
 #define STEP_COST 8U
 
 /* --- Reading ahead --- */
@@ -28,10 +28,11 @@ static void add_object(struct way *way, const char *name, uint64_t size_bytes)
         way->objects = memory_resize(way->objects, way->capacity * sizeof *way->objects);
     }
     way->objects[way->n].size_bytes = size_bytes;
-    (void)snprintf(way->objects[way->n++].name, NAMES_BYTES, "%s", name); /* Fits. */
+    /* Cannot be truncated. */
+    (void)snprintf(way->objects[way->n++].name, NAMES_BYTES, "%s", name);
 }
 
-/* The listing does not show which object has the target, so all later ones are announced. */
+/* Queues all later objects, because the listing does not show which one contains the target. */
 enum status restore_read_ahead(struct restore *restore, const struct manifest *manifest,
                                const struct chain_walk *walk, struct error *error)
 {
@@ -104,7 +105,8 @@ static enum status refuse_mismatch(struct restore *restore, struct error *error)
                          ", the copy does not have the hash that the archive recorded",
                          attempt->first_mismatch_index);
     }
-    attempt->blames_start = !attempt->has_matched; /* A damaged node may have made that backup. */
+    /* If no hash ever matched, a damaged node may have made the full backup. */
+    attempt->blames_start = !attempt->has_matched;
     timestamp_format(attempt->last_match.time_ms, time_text);
     return error_set(error, STATUS_CORRUPT,
                      "at log index %" PRIu64
@@ -115,7 +117,8 @@ static enum status refuse_mismatch(struct restore *restore, struct error *error)
                      restore->facts.index, attempt->last_match.revision, time_text);
 }
 
-/* The last step decides: the hash covers all records, so an earlier error would show in it. */
+/* Decide whether hash mismatches fail the restore. Only the last entry counts: the hash covers all
+ * records, so an earlier error would still show there. */
 static enum status judge_mismatches(struct restore *restore, struct error *error)
 {
     const struct restore_attempt *attempt = &restore->attempt;
@@ -126,7 +129,7 @@ static enum status judge_mismatches(struct restore *restore, struct error *error
     if (restore->facts.mismatches == 0) {
         return STATUS_OK;
     }
-    /* Only a hash shows that two chains have the same history. */
+    /* Never accept a mismatch after switching chains: only the hash proves a common history. */
     if (!ends_well && (!options->accepts_mismatch || attempt->has_switched)) {
         return refuse_mismatch(restore, error);
     }
@@ -138,20 +141,20 @@ static enum status judge_mismatches(struct restore *restore, struct error *error
                    ends_well ? "the last entry did, so the restored state is right, and the node "
                                "that archived those entries was damaged"
                              : "the restored state is the result of the archived entries, and no "
-                               "hash confirms it"); /* Fits. */
+                               "hash confirms it"); /* Cannot be truncated. */
     if (options->on_mismatch != NULL) {
         options->on_mismatch(options->data, warning);
     }
     return STATUS_OK;
 }
 
-/* --- Steps --- */
+/* --- Log entries --- */
 
 static enum status execute(struct restore *restore, const struct step *step, struct error *error)
 {
     struct restore_attempt *attempt = &restore->attempt;
     struct restore_facts *facts = &restore->facts;
-    /* A run of indexes without entries may continue after the target. */
+    /* A step may cover a run of indexes without entries that extends past the target. */
     const uint64_t index =
         step->index < restore->options.to_index ? step->index : restore->options.to_index;
     enum status status = replay_execute(attempt->replay, index, step->term,
@@ -171,7 +174,7 @@ static enum status execute(struct restore *restore, const struct step *step, str
     restore_compare(restore, memcmp(facts->hash, step->hash, sizeof facts->hash) == 0 &&
                                  facts->revision == step->revision);
     if (attempt->is_unconfirmed && !attempt->has_matched) {
-        return refuse_mismatch(restore, error); /* Before the step is flushed. */
+        return refuse_mismatch(restore, error); /* Fail before anything is flushed to the copy. */
     }
     attempt->is_unconfirmed = false;
     return STATUS_OK;
@@ -220,7 +223,7 @@ static enum status replay_object(struct restore *restore, const struct chain_obj
     if (object->last_index > attempt->damaged_end) {
         attempt->damaged_end = object->last_index;
     }
-    /* What follows the wanted revision is not needed. */
+    /* Damage after the target revision is harmless, so count it like a damaged merged backup. */
     restore_note_damage(restore, error->text,
                         object->is_merged ||
                             restore->facts.revision == restore->options.to_revision);
@@ -267,7 +270,8 @@ static bool is_finished(const struct restore *restore)
     return is_at_target(restore) || is_at_end(restore);
 }
 
-/* Each node that has a chain of its own archived the same entries. */
+/* Replay the attempt's chain. If it gets stuck, try the other chains in turn: all nodes with a
+ * chain of their own archived the same entries. */
 static enum status follow_chains(struct restore *restore, struct error *error)
 {
     const struct chain_reader *stuck = restore->attempt.chain;
@@ -289,7 +293,8 @@ static enum status follow_chains(struct restore *restore, struct error *error)
     }
 }
 
-/* The steps so far are kept, so that a restore to the last point need not repeat them. */
+/* Fail because the next log entry is missing. If the last hash matched, flush the replayed entries
+ * first, so that a later restore to this point need not repeat them. */
 static enum status refuse_gap(struct restore *restore, struct error *error)
 {
     const struct restore_attempt *attempt = &restore->attempt;

@@ -1,4 +1,4 @@
-/* The state from which a restore replays: a full backup, or the parent of a restored cluster. */
+/* Loads the state that a restore starts from: a full backup, or a restored cluster's parent. */
 #include <inttypes.h>
 
 #include "storage/archive/backup/full.h"
@@ -6,7 +6,7 @@
 #include "storage/machine/rebase.h"
 #include "storage/snapshot/image_import.h"
 
-#define CACHED_BYTES (8U << 20) /* Of a temporary state, in the page cache. */
+#define CACHED_BYTES (8U << 20) /* Page cache limit while importing a temporary state. */
 
 /* --- A full backup --- */
 
@@ -14,9 +14,9 @@ struct import {
     struct restore *restore;
     struct manifest manifest;
     struct image_import *image;
-    struct buffer piece;   /* Of the image; whole pieces are fed and taken away. */
-    uint64_t skip_bytes;   /* Of the first segment, which an earlier attempt has imported. */
-    uint64_t cached_bytes; /* Imported since the page cache was last dropped. */
+    struct buffer piece;   /* Buffers image bytes until a piece is complete. */
+    uint64_t skip_bytes;   /* Bytes of the first segment that an earlier attempt has imported. */
+    uint64_t cached_bytes; /* Bytes imported since the page cache was last dropped. */
 };
 
 static enum status import_piece(struct import *import, struct slice piece, size_t content_bytes,
@@ -34,7 +34,7 @@ static enum status import_piece(struct import *import, struct slice piece, size_
     return status == STATUS_OK ? restore_work(restore, content_bytes, error) : status;
 }
 
-/* The first piece of @rest, if it is complete. STATUS_END: not yet. */
+/* Split the first piece off @rest. Returns STATUS_END if that piece is still incomplete. */
 static enum status take_piece(const struct restore *restore, struct slice *rest,
                               struct slice *piece, struct image_piece *head, struct error *error)
 {
@@ -138,7 +138,8 @@ static enum status load_full(struct restore *restore, const struct chain_reader 
 
 /* --- A parent --- */
 
-/* The parent's own hash decides: the first restore may have accepted a mismatch. */
+/* Restore the old cluster up to the parent's point. The result is checked against the parent's
+ * hash instead of the archive's, because the original restore may have accepted a mismatch. */
 static enum status restore_old_cluster(struct restore *restore, const struct parent *parent,
                                        const char *directory, struct error *error)
 {
@@ -173,7 +174,7 @@ static enum status restore_old_cluster(struct restore *restore, const struct par
                            "its backups do not lead to the restored state at log index %" PRIu64,
                            parent->old_index);
     } else if (facts->is_stuck &&
-               chain_walk_skips(status)) { /* Its last point is none of the new cluster. */
+               chain_walk_skips(status)) { /* Omit the old cluster's last reachable point. */
         *error = old->failure;
     }
     restore->facts.damaged += facts->damaged;
