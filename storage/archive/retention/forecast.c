@@ -3,11 +3,12 @@
 #define IMPORT_BYTES_PER_MS       50000u
 #define REPLAY_BYTES_PER_MS       6000u
 #define LARGE_REPLAY_BYTES_PER_MS 2500u
-/* A test restore with less work consists mostly of fixed costs, and says nothing about rates. */
+/* Ignore a test restore with less expected work than this, because fixed costs dominate its
+ * time. */
 #define LEAST_MEASURED_MS 2000u
 
 #define STEP_COMPRESSION      3u
-#define RECORD_OVERHEAD_BYTES 20u /* The checksum, and LMDB's node. */
+#define RECORD_OVERHEAD_BYTES 20u /* A record's checksum and LMDB node header. */
 
 static const struct catalog_full *newest_full(const struct catalog *catalog)
 {
@@ -46,12 +47,12 @@ struct forecast_sizes forecast_sizes(const struct catalog *catalog,
     if (last == NULL) {
         return (struct forecast_sizes){.full_bytes = state_bytes, .copy_bytes = state_bytes};
     }
-    /* An eighth is for the unused ends of pages. */
+    /* Add an eighth for the unused ends of pages. */
     imported_bytes = (last->content_bytes + last->records * RECORD_OVERHEAD_BYTES) / 8 * 9;
     full_bytes = last->bytes + catalog_step_bytes(catalog, last->index, UINT64_MAX);
     copy_bytes = imported_bytes + forecast_replay_bytes(catalog, last->index, UINT64_MAX);
     copy_bytes = copy_bytes < state_bytes ? copy_bytes : state_bytes;
-    /* The copy also holds what was deleted since the last full backup. */
+    /* The copy is at least as large as the imported backup, even if data was deleted since. */
     return (struct forecast_sizes){
         .full_bytes = full_bytes < state_bytes ? full_bytes : state_bytes,
         .copy_bytes = copy_bytes > imported_bytes ? copy_bytes : imported_bytes};
@@ -59,8 +60,8 @@ struct forecast_sizes forecast_sizes(const struct catalog *catalog,
 
 /* --- Restores --- */
 
-/* The mark of a test restore has only its last revision, so this assumes that the revisions up to
- * the next full backup are of equal size. */
+/* Estimate the bytes that the test restore of full backup @i replayed. Only its last revision is
+ * recorded, so this assumes that all revisions up to the next full backup are of equal size. */
 static uint64_t tested_replay_bytes(const struct catalog *catalog, size_t i)
 {
     const struct catalog_full *full = &catalog->fulls[i];
@@ -77,7 +78,7 @@ static uint64_t tested_replay_bytes(const struct catalog *catalog, size_t i)
                    bytes);
 }
 
-/* How many times longer than at the typical rates the last test restore took. */
+/* Return the ratio of the last test restore's duration to its duration at the typical rates. */
 static double measured_factor(const struct catalog *catalog, uint64_t replay_rate)
 {
     const size_t i = catalog_last_verified(catalog);
@@ -109,8 +110,9 @@ struct forecast_restore forecast_restore(const struct catalog *catalog, uint64_t
 
 /* --- Retention --- */
 
-/* Bytes per millisecond. A chain of less than a day counts as a day, so that a first load of data
- * is not taken for the usual rate. Pinned backups may be much older than the rest. */
+/* Return the chain's growth in bytes per millisecond. A chain younger than a day counts as a day
+ * old, so that an initial bulk load is not mistaken for the usual rate. The measured span does not
+ * start at a pinned backup, which may be much older than the rest. */
 static double growth_rate(const struct catalog *catalog, const struct forecast_plan *plan)
 {
     const struct catalog_full *first = NULL;
@@ -135,7 +137,8 @@ static double growth_rate(const struct catalog *catalog, const struct forecast_p
 uint64_t forecast_retention_ms(const struct catalog *catalog, const struct forecast_plan *plan)
 {
     const double rate = growth_rate(catalog, plan);
-    uint64_t fixed_bytes = plan->full_bytes; /* The oldest point needs a backup before it. */
+    /* The oldest restorable point needs one full backup before it. */
+    uint64_t fixed_bytes = plan->full_bytes;
 
     if (plan->capacity_bytes == UINT64_MAX || rate <= 0) {
         return plan->wanted_ms;

@@ -1,6 +1,7 @@
 #include "storage/archive/retention/retention_delay.h"
 
-/* Never before the newest mark, whose writer may have known a later time. */
+/* Return a time after the newest mark, whose writer's cluster time may have been ahead of
+ * @now_ms. */
 static uint64_t next_mark_ms(const struct catalog *catalog, uint64_t now_ms)
 {
     const uint64_t newest_ms = catalog->retentions[catalog->n_retentions - 1].time_ms;

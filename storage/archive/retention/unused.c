@@ -11,7 +11,7 @@ struct search {
     const struct unused_options *options;
     struct repository *repository;
     struct master_keys *keys;
-    struct buffer bases; /* Each ends with a NUL. */
+    struct buffer bases; /* The names of the unused chains, each terminated by a NUL. */
 };
 
 static void on_base(void *data, const char *base)
@@ -23,7 +23,8 @@ static void on_base(void *data, const char *base)
     }
 }
 
-/* When a backup was last added or removed. */
+/* Return when a backup was last added to or removed from the chain, from the directories'
+ * mtimes. */
 static uint64_t modified_ms(const char *directory, const char *base)
 {
     static const char *const folders[] = {"", "full", "log"};
@@ -43,7 +44,7 @@ static uint64_t modified_ms(const char *directory, const char *base)
     return last_ms;
 }
 
-/* False: it has nothing that pruning would remove. */
+/* Fill in @chain. Returns false if the chain has nothing that pruning would remove. */
 static bool describe(const struct search *search, const char *base, struct unused_chain *chain)
 {
     struct retention_plan plan;

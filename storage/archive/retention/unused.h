@@ -1,28 +1,28 @@
-/* Chains in a node's own directory that it does not write: those of a former cluster, or from
- * before a change of --archive. Nothing deletes them automatically, because they may be the only
- * copy of acknowledged writes. Any thread that may wait for the disk. */
+/* Finds chains in a node's local archive that the node no longer writes: those of a former cluster,
+ * or from before a change of --archive. Nothing deletes them automatically, because they may be the
+ * only copy of acknowledged writes. Blocks on disk I/O; any thread. */
 #ifndef HOLDFAST_STORAGE_ARCHIVE_UNUSED_H
 #define HOLDFAST_STORAGE_ARCHIVE_UNUSED_H
 
 #include "storage/archive/backup/catalog.h"
 
 struct unused_options {
-    const char *directory; /* Absolute. */
-    const char *used_base; /* "": the node writes no chain there. */
-    const char *key_file;  /* Or NULL. */
+    const char *directory; /* Absolute path of the local archive. */
+    const char *used_base; /* The chain that the node writes there; "" if there is none. */
+    const char *key_file;  /* May be NULL. */
     void *data;
     bool (*is_canceled)(void *data);
 };
 
 struct unused_chain {
-    char base[NAMES_BASE_BYTES]; /* "": there is none. */
+    char base[NAMES_BASE_BYTES]; /* "" if no unused chain was found. */
     uint64_t last_time_ms;
-    bool is_readable; /* Otherwise it is damaged or has another key, and that time is of its files.
-                       */
+    /* False if the chain is damaged or has another key; last_time_ms is then a file's mtime. */
+    bool is_readable;
 };
 
-/* The chain that ends first, among those that have more than pinned fulls. As repository_list() and
- * master_keys_open(). */
+/* Find the unused chain that ends earliest, ignoring chains with only pinned full backups. Fails
+ * like repository_list() and master_keys_open(). */
 MUST_USE enum status unused_find_oldest(const struct unused_options *options,
                                         struct unused_chain *oldest, struct error *error);
 
