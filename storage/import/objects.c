@@ -58,7 +58,7 @@ enum status import_item(struct import_batch *batch, const struct import_record *
 
 /* Choose the id of an imported erasure. Future erasures use their revisions as ids, and those are
  * above the import's id. So if *@id is above the import's id, or in use, replace it with the
- * highest free id that is not. Returns STATUS_END if no id is free. */
+ * highest free id up to the import's id. Returns STATUS_END if no id is free. */
 static enum status choose_id(struct import_batch *batch, uint64_t *id)
 {
     struct execution *execution = batch->execution;
