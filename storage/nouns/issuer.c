@@ -146,8 +146,8 @@ static bool compare(void *data, const struct issuer_row *other)
     return !search->is_taken;
 }
 
-/* Set *@is_taken if another entry has the same issuer and shares an audience with @row. A token
- * would then match both entries, and its rights would be ambiguous. */
+/* Set *@is_taken if another entry has the same issuer and audience claim as @row, and shares an
+ * audience. A token would then match both entries, and its rights would be ambiguous. */
 static enum status find_other(struct execution *execution, const struct issuer_row *row,
                               bool *is_taken)
 {
