@@ -726,7 +726,7 @@ static void get_issuer(struct decoder *decoder, struct operation *operation)
 
 const struct operation_body operation_body_issuer = {put_issuer, get_issuer, NULL};
 
-/* --- Internal operations and user erasure --- */
+/* --- Internal operations and user erasure ----------------------------------------------------- */
 
 static void put_member(struct buffer *buffer, const struct operation *operation)
 {

@@ -1,8 +1,8 @@
 /* Encoding and decoding of operations for command.c. A "body" is the codec for one set of fields.
  *
  * Operation kinds with the same fields share a body. Encoding cannot fail. Decoding records the
- * first error and then reads zeros, so the caller checks once, at the end. Pure, any thread.
- */
+ * first error and then reads zeros, so the caller checks for errors only once, at the end. Pure
+ * functions, callable from any thread. */
 #ifndef HOLDFAST_STORAGE_OPERATION_CODEC_H
 #define HOLDFAST_STORAGE_OPERATION_CODEC_H
 

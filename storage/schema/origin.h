@@ -7,7 +7,7 @@
 #include "storage/schema/rows.h"
 
 #define ORIGIN_STEPS_PER_S (1ull << 20)
-/* Leaves room below 2^53 for later changes. */
+/* The limit for origin_time_steps(). Leaves room for 2^50 further revisions below 2^53. */
 #define ORIGIN_MOST_STEPS ((1ull << 53) - (1ull << 50))
 
 /* Convert @time_ms to units of 2^-20 s since 1970. No cluster makes 2^20 changes per second, so

@@ -1,8 +1,8 @@
 /* Preconditions of a write: If-Match, If-None-Match, the expected epochs, and the user who must own
  * the session.
  *
- * The functions here check the ETag and the epoch, for all resource types. Pure, any thread.
- */
+ * The functions here check the document's ETag and epoch, for all resource types. They are pure,
+ * and callable from any thread. */
 #ifndef HOLDFAST_STORAGE_PRECONDITIONS_H
 #define HOLDFAST_STORAGE_PRECONDITIONS_H
 
