@@ -41,7 +41,7 @@ struct task_field {
     uint64_t most;
     uint64_t otherwise;       /* Default value of a numeric field. */
     const char *const *words; /* NULL-terminated enum names; the first is the default. */
-    const char *not_below;    /* Name of an earlier field whose value is this field's minimum. */
+    const char *not_below;    /* An earlier field that a request must not set above this one. */
     unsigned level;           /* The feature level that a value other than null requires. */
     unsigned shown_level;     /* Responses include the field from this feature level on. */
 };

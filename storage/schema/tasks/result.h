@@ -48,7 +48,7 @@ const char *fence_reason_name(enum fence_reason reason);
  * result.number. */
 enum busy_cause {
     BUSY_LANE = 0,   /* The named task is unfinished, and in the new task's lane. */
-    BUSY_BLOCKED = 1 /* The new task should block the named task, which may have started. */
+    BUSY_BLOCKED = 1 /* The new task would block the named task, but that may have started. */
 };
 
 struct created_task {

@@ -105,7 +105,7 @@ struct task_row {
     /* If the latest changes were side effects of bulk actions, such as moving up in the lane,
      * the revision before those changes. Otherwise 0. */
     uint64_t revision_before_bulk;
-    bool has_earlier_parts; /* An import created parts or children before the task itself. */
+    bool has_earlier_parts; /* An import stored children or blocking tasks before this task. */
     /* Scheduling state, from which task.c derives the task's index entries. */
     bool is_active; /* The task occupies one of its lane's slots, from its turn until it ends. */
     bool was_ended; /* The blocked task's blocked_by no longer counts this task. */
