@@ -42,8 +42,8 @@ static enum status lock_state(const char *state, int *fd, struct error *error)
     return status;
 }
 
-/* Try copy_file_range(), which shares blocks where the file system supports it. Fall back to
- * sendfile(), because it may fail across file systems. */
+/* Try copy_file_range(), which shares blocks where the file system supports it. That call may fail
+ * across file systems, so fall back to sendfile(). */
 static enum status copy_bytes(int from, int to, const char *path, struct error *error)
 {
     bool may_share = true;

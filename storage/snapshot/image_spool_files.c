@@ -83,8 +83,8 @@ static uint64_t listed_bytes(const struct image_spools *spools)
     return bytes;
 }
 
-/* Scan the directory before the recent removals, so that a file removed in between is not
- * missed. */
+/* The directory is scanned first and the list of recent removals second, so that a file removed in
+ * between is not missed. */
 uint64_t image_spools_disk_bytes(struct image_spools *spools)
 {
     uint64_t bytes = listed_bytes(spools);
