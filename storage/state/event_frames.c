@@ -33,7 +33,7 @@ static enum status decompress_frame(struct event_decompressor *decompressor, str
     if (decompressor->zstd == NULL) {
         shortage_exit("could not allocate memory to decompress an event");
     }
-    /* A zstd error code never equals a valid size, so one comparison covers both failures. */
+    /* A zstd error code never equals a valid size, so this detects errors and wrong sizes. */
     return ZSTD_decompressDCtx(decompressor->zstd, place, size, frame.data, frame.size) == size
                ? STATUS_OK
                : STATUS_CORRUPT;

@@ -2,8 +2,8 @@
  *
  * By default, an id is keyed by its session, so each append dirties a separate page. Therefore,
  * from FEATURE_LEVEL_ORDERED_EVENT_IDS on, version 7 UUIDs are keyed in time order instead, across
- * all sessions. Such a record cannot be listed by session, only found through its event. So when a
- * trim or rewind deletes the event, the record is moved under its session. For errors, see
+ * all sessions. A session's time-ordered records can be enumerated only through its events. So when
+ * a trim or rewind deletes an event, its record is moved under the session. For errors, see
  * store.h. */
 #ifndef HOLDFAST_STORAGE_EVENT_ID_H
 #define HOLDFAST_STORAGE_EVENT_ID_H

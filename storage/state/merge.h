@@ -22,7 +22,7 @@ MUST_USE enum status merge_patch_text(struct slice target, struct slice patch,
 MUST_USE enum status merge_check_metadata(struct slice text, struct buffer *pointer,
                                           struct error *error);
 
-/* Like merge_check_metadata(), for the members that @patch sets. It may remove any number. */
+/* Like merge_check_metadata(), for the members that @patch sets. Removals are not limited. */
 MUST_USE enum status merge_check_metadata_patch(struct slice patch, struct buffer *pointer,
                                                 struct error *error);
 
