@@ -8,9 +8,8 @@
  *    on_closed() follows.
  *
  * TLS handshakes are expensive, so each step of a handshake waits in a queue, and each loop
- * iteration runs only a few steps. The loop does not poll a queued socket, so the cost of an
- * iteration does not depend on how many sockets wait. Only the loop's thread may use this module.
- */
+ * iteration runs only a few steps. The loop does not poll a queued socket, so an iteration's cost
+ * does not depend on how many sockets wait. Only the loop's thread may use this module. */
 #ifndef HOLDFAST_API_CLIENT_SOCKET_H
 #define HOLDFAST_API_CLIENT_SOCKET_H
 

@@ -203,8 +203,8 @@ void connection_on_sent(struct client_socket *socket, int result)
     }
 }
 
-/* For a streamed body, the send always completes asynchronously, so that a fast client cannot
- * keep the other connections waiting. */
+/* While a streamed body has more pieces ready, each send completes asynchronously, so that a fast
+ * client cannot keep the other connections waiting. */
 static void send_out(struct connection *c)
 {
     bool goes_on = c->state == STREAMING && c->streamed_bytes > 0;
