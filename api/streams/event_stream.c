@@ -170,8 +170,8 @@ static bool note_event(void *data, const struct event_row *row)
 
 /* Determine whether the client's events are from a different history. Writes and rewinds between
  * a backup and its restore are unknown here. So if the client's @last predates a restore or an
- * import, its history matches only if that event exists. @numbers_above is the namespace's
- * value. */
+ * import, its history matches only if that event exists. @numbers_above is the namespace's bound
+ * on event numbers from before an import. */
 static enum status compare_origin(struct view *view, const struct session_row *session,
                                   uint64_t numbers_above, uint64_t last, bool *has_other_log)
 {
