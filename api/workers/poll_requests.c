@@ -103,7 +103,7 @@ static void refuse_fenced(struct request *request, uint64_t epoch)
 
 /* --- Waiting, or submitting to the log --- */
 
-/* Allocate the state that @request needs in order to wait, now or after a write without result. */
+/* Allocate the state that @request needs to wait, either now or after the log gave it no task. */
 static struct poll *keep(struct request *request, const struct poll_operation *given,
                          uint64_t wait_ms)
 {
@@ -212,7 +212,7 @@ static void poll_from(struct request *request, struct view *view)
     } else if (view != NULL) {
         look(&input, view, &operation, wait_ms);
     } else {
-        /* Renew first: the read or write below confirms that the leader has the renewal. */
+        /* Renew first: the leader must get the renewal before the read that confirms the poll. */
         node_renew_lease(request->thread->node, operation.poll.epoch);
         if (operation.poll.n_done > 0 || sees_task(request, &operation.poll)) {
             take(&input, &operation, wait_ms);

@@ -19,7 +19,7 @@ void poll_turns_free(struct poll_turns *turns);
 
 /* Identifies one round of reservations for an agent's tasks. */
 struct poll_turn {
-    struct poll_turns *turns; /* NULL if the node has only one api thread. */
+    struct poll_turns *turns; /* NULL only in tests without a server. */
     uint64_t namespace_id;
     struct slice agent_id;
     uint64_t revision; /* The revision in which the agent's tasks last changed. */
@@ -38,10 +38,10 @@ uint32_t poll_turn_take(const struct poll_turn *turn, uint32_t n_ready, uint32_t
 void poll_turn_note_alone(const struct poll_turn *turn, uint64_t until_ms);
 void poll_turn_note_others(const struct poll_turn *turn);
 
-/* True if this node should try to take all ready tasks, instead of only its share. That holds
- * for a fixed number of calls at first, and again after poll_turn_note_alone(), then at least until
- * its @until_ms. poll_turn_note_others() ends it. Without these limits, a node that always wins the
- * race would never notice the other nodes. */
+/* True if this node should try to take all ready tasks, instead of only its share. Initially, a
+ * fixed number of calls return true. poll_turn_note_alone() restarts that count, and all calls
+ * before its @until_ms return true as well. poll_turn_note_others() cancels both. Without these
+ * limits, a node that always wins the race would never notice the other nodes. */
 bool poll_turn_go_alone(const struct poll_turn *turn, uint64_t now_ms);
 
 #endif

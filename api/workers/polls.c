@@ -41,7 +41,7 @@ struct polled_agent {
     bool has_news;
     uint64_t changed;      /* The revision in which the agent's tasks last changed. */
     uint64_t round;        /* How often @again has fired without a change to @changed. */
-    uint64_t left;         /* The first ready task when some were left to other nodes; or 0. */
+    uint64_t left;         /* Object id of the first ready task at leave_to_nodes(), or 0. */
     struct deadline again; /* Timer to recheck the tasks left to other nodes or threads. */
     uint64_t again_ms;     /* When @again fires, on the loop's clock; 0 if it is not armed. */
     uint64_t left_at;      /* The value of @changed when @again was armed. */
@@ -285,8 +285,8 @@ void polls_wait_again(struct poll *poll, const struct poll_operation *given, str
     uint64_t next_start_ms;
 
     begin_waiting(poll, given, view, namespace_id, true);
+    /* A failed lookup is ignored, because the store has reported the damage. */
     if (look_next_start(view, namespace_id, given->agent_id, &next_start_ms) == STATUS_OK) {
-        /* Skipped on failure, in which case the store has reported the damage. */
         await_next_start(poll->agent, view, next_start_ms);
     }
     if (poll->has_gone) { /* Another instance got the task. */

@@ -11,7 +11,8 @@ extern const struct outline task_fields_outline[];
 
 MUST_USE enum status task_fields_create(struct input *input, const json_t *object,
                                         struct tasks_operation *tasks);
-/* Parse one task to be created. Only fields whose flags include all of @flags are accepted. */
+/* The outline and parser for one task to be created. The parser accepts only fields whose flags
+ * include all of @flags. */
 extern const struct outline task_fields_one_outline[];
 MUST_USE enum status task_fields_one(const struct place *place, unsigned flags,
                                      struct new_task *task);
