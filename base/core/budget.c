@@ -3,8 +3,8 @@
 #include "base/core/limits.h"
 
 /* Larger values avoid page faults in busy threads. Keep this below 32 MiB, the size of a table
- * that LMDB allocates: otherwise each test restore leaves one in a thread's heap, which never
- * shrinks. */
+ * that LMDB allocates: otherwise each test restore allocates one in a thread's heap, which never
+ * returns that memory to the system. */
 #define MOST_KEPT_BYTES  (24u << 20)
 #define LEAST_KEPT_BYTES (1u << 20)
 /* Smaller flushes would rewrite the same B-tree pages more often. */

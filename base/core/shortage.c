@@ -70,7 +70,7 @@ static void blame_memory_limit(struct shortage *shortage, uint64_t wanted_bytes)
     (void)snprintf(shortage->text, sizeof shortage->text,
                    "this process is limited to %llu MiB of %s; raise the limit (%s)",
                    (unsigned long long)(limit >> 20), is_data ? "data memory" : "virtual memory",
-                   is_data ? "ulimit -d, LimitDATA" : "ulimit -v, LimitAS"); /* Not truncated. */
+                   is_data ? "ulimit -d, LimitDATA" : "ulimit -v, LimitAS"); /* Never truncated. */
 }
 
 struct shortage shortage_of_memory(void)
