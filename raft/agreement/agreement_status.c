@@ -81,8 +81,8 @@ static void describe_lag(const struct agreement *agreement, uint64_t held_index,
 
 /* --- The status --- */
 
-/* True if this node replaces a lost member and still awaits its vote. It must not report ready
- * yet, or a rolling restart would stop the next voter too early. */
+/* True if this node replaces a lost member and has yet to be promoted to voter. It must not
+ * report ready, or a rolling restart would stop the next voter too early. */
 static bool lacks_vote(const struct agreement *agreement)
 {
     const struct membership_row *row = membership_find(&agreement->table, agreement->options.self);

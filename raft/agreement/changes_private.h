@@ -27,8 +27,8 @@ void changes_begin_dial(struct changes *changes, uint64_t asker, const struct me
 
 /* changes_temporary.c: remove temporary members that have stopped or are silent. Call each tick. */
 void changes_remove_expired(struct changes *changes);
-/* Remove a temporary member if the dialled node needs its place. Returns true if the new node
- * must wait for a removal; its request is then resent. */
+/* Remove a temporary member if the joining node needs its place. Returns true if that node must
+ * wait for a removal; its request is then resent. */
 bool changes_make_room(struct changes *changes, const struct membership_view *view);
 
 /* changes_features.c: raise the feature level if that is due. Call at each tick. */

@@ -117,7 +117,7 @@ static void release_replaced(struct changes *changes, uint64_t id)
     changes_propose(changes, &operation, 1);
 }
 
-/* Demote a long-dead voter and promote a standby in one command. Does nothing without a standby. */
+/* Demote a long-dead voter and promote a standby in one command, or do neither. */
 static void replace_dead(struct changes *changes)
 {
     const struct member_change promotion = {.kind = MEMBER_CHANGE_ROLE, .wanted = MEMBER_VOTER};
