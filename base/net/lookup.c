@@ -111,7 +111,8 @@ static void *ask(void *data)
 
         fill_in(lookup, rv, results);
         lookup->question = NULL;
-        CHECK(uv_async_send(&lookup->async) == 0); /* Still open: lookup_cancel() locks first. */
+        /* The handle is still open: lookup_cancel() dequeues under the mutex before closing it. */
+        CHECK(uv_async_send(&lookup->async) == 0);
     }
     unlock();
     if (results != NULL) {

@@ -202,7 +202,8 @@ enum status pem_read_trusted(const char *path, struct buffer *clean, struct erro
     status = pem_clean(buffer_slice(&text), &made, error);
     pem_close(&text);
     if (status != STATUS_OK) {
-        (void)error_prefix(error, "\"%s\"", path); /* Returns STATUS_IO if @error is NULL. */
+        /* Ignore error_prefix()'s result, which is STATUS_IO if @error is NULL. */
+        (void)error_prefix(error, "\"%s\"", path);
         return status;
     }
     if (made.size == 0 || memmem(made.data, made.size, end, sizeof end - 1) == NULL) {

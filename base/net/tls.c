@@ -262,7 +262,8 @@ static enum status trust_file(SSL_CTX *context, const char *path, struct error *
     status = pem_certificates(buffer_slice(&pem), &certificates, error);
     pem_close(&pem);
     if (status != STATUS_OK) {
-        (void)error_prefix(error, "\"%s\"", path); /* Returns STATUS_IO if @error is NULL. */
+        /* Ignore error_prefix()'s result, which is STATUS_IO if @error is NULL. */
+        (void)error_prefix(error, "\"%s\"", path);
         return status;
     }
     for (int i = 0; i < sk_X509_num(certificates); i++) {
