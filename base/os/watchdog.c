@@ -1,8 +1,8 @@
 /* Each watched thread increments a progress counter. Four times a second, the watchdog reads that
  * counter and the thread's CPU time, and accumulates the time while the counter stays the same.
  *
- * A stuck thread may hold any lock, so the watchdog allocates nothing and logs without locks. If
- * the watchdog still blocks, for example on a hung log disk, the stuck thread exits the process. */
+ * A stuck thread may hold any lock, so the watchdog allocates nothing and logs without locks. If it
+ * still blocks, say on a hung log disk, a stuck WATCHDOG_EXIT thread exits the process itself. */
 #include "base/os/watchdog.h"
 
 #include <pthread.h>
