@@ -161,8 +161,8 @@ enum member_reason {
  * - STATUS_TIMEOUT: the change was accepted and will be carried out; @text says what it waits for.
  * - STATUS_PERMISSION: refused, with @reason and @text. Nothing has changed.
  * - STATUS_NO_LEADER: the request was never sent to a leader.
- * - STATUS_UNCERTAIN: the leader gave no final answer. STATUS_CLOSED: this node is shutting
- *   down. */
+ * - STATUS_UNCERTAIN: the leader gave no final answer.
+ * - STATUS_CLOSED: this node is shutting down. */
 struct member_change {
     struct node_request base;
     enum member_change_kind kind;

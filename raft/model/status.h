@@ -102,7 +102,7 @@ struct node_member {
     uint64_t match_index;     /* Raft's match index on the leader; else the reported last index. */
     uint64_t applied_index;   /* As reported by the member. */
     uint64_t lag;             /* Committed entries that the member is not known to have. */
-    uint64_t lag_ms;          /* Time since this node saw the oldest of them committed. */
+    uint64_t lag_ms;          /* Time since the oldest missing entry was seen committed. */
     uint64_t round_trip_ms;   /* From this node; 0 for self, UINT64_MAX if unknown. */
     uint64_t last_contact_ms; /* Time since the last contact; 0 for self, UINT64_MAX if never. */
     uint64_t watched_ms;      /* Time since this node started, or learned of the member. */
@@ -113,7 +113,8 @@ struct node_member {
     enum node_link link;      /* The kind of connection to the member. */
     bool is_short_of_disk;    /* From the member's last status report. */
     uint64_t free_disk_bytes; /* From the member's last status report; UINT64_MAX if unknown. */
-    bool needs_state;         /* Behind the start of the leader's log, or new and far behind. */
+    /* The member is behind the start of the leader's log, or is new and far behind. */
+    bool needs_state;
     struct state_progress receiving; /* The progress of the member's state transfer. */
     bool has_copy;                   /* A second process recently used this member's id. */
     bool is_drained;
@@ -181,8 +182,9 @@ struct node_status {
     uint64_t free_disk_floor_bytes; /* This node's setting. */
     uint64_t replace_dead_ms;       /* This node's setting; only the leader's takes effect. */
     uint64_t leaderless_ms;         /* Time without a reachable leader; 0 if there is one. */
-    uint64_t leader_contact_ms;     /* Time since leader contact; UINT64_MAX if there was none. */
-    uint64_t elections;             /* Leader changes seen since start. */
+    /* Time since this node last led or heard from a leader; UINT64_MAX if it never has. */
+    uint64_t leader_contact_ms;
+    uint64_t elections; /* Leader changes seen since start. */
     uint64_t pending_commands;
     uint64_t pending_bytes;
     uint64_t forwarded_bundles;
