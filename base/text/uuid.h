@@ -18,7 +18,7 @@ void uuid_make_ordered(uint64_t now_ms, char text[UUID_TEXT_BYTES + 1]);
 /* Set the bits of @version and of the variant in @bytes, and write them as text. */
 void uuid_format(uint8_t bytes[UUID_RAW_BYTES], unsigned version, char text[UUID_TEXT_BYTES + 1]);
 
-/* The timestamp of a version 7 UUID, in upper or lower case; 0 if @text is anything else. */
+/* The timestamp of the version 7 UUID @text (either letter case); 0 if @text is anything else. */
 uint64_t uuid_time_ms(struct slice text);
 
 #endif

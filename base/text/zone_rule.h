@@ -15,7 +15,8 @@ struct zone_change {
     unsigned month;
     unsigned week;
     unsigned day;
-    int32_t time_s; /* Local time of day before the change; may be negative or exceed 24 hours. */
+    /* Local time of the change, in the UTC offset before it; may be negative or exceed 24 h. */
+    int32_t time_s;
 };
 
 struct zone_rule {
