@@ -1,4 +1,4 @@
-/* Replaces a leader whose process has exited immediately, instead of after an election timeout.
+/* When the leader's process exits, elects a new leader without waiting for an election timeout.
  *
  * 1. The connection to the leader closes, and its address refuses new connections.
  * 2. The connected voter with the lowest id starts an election at once.

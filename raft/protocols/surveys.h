@@ -12,7 +12,7 @@
 struct surveys_options {
     uint64_t first_number; /* Random, so that answers to an earlier process are ignored. */
     void *data;
-    /* Returns false if the frame was not sent, so that no answer is expected. */
+    /* Returns false if the frame was not sent. The survey then does not wait for @peer. */
     bool (*send)(void *data, uint64_t peer, const struct frame *frame);
     /* Append this node's report to @report, or nothing if it has none. */
     void (*report)(void *data, const struct survey_question *question, struct buffer *report);
