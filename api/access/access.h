@@ -9,8 +9,9 @@
 #include "storage/nouns/token.h"
 #include "storage/schema/rights.h"
 
-/* Check that the caller has the right @needed in the request's namespace, and set
- * request->caller. If not, responds with an error, usually 401 or 403, and returns false. */
+/* Check that the caller has the right @needed in the request's namespace, and that the request
+ * passes host_allow() and foreign_pages_allow(). Sets request->caller. On failure, responds with an
+ * error, usually 401 or 403, and returns false. */
 MUST_USE bool access_allow(struct request *request, enum right needed);
 
 /* The credentials that authorized a streaming response, kept to recheck them while it is open. */
@@ -35,15 +36,15 @@ void access_grant(const struct request *request, struct access_grant *grant);
 /* True if the current tokens and issuers still allow what @grant allowed. */
 MUST_USE bool access_lasts(struct api_thread *thread, const struct access_grant *grant);
 /* Call @handler if the request is authorized, or else respond with an error. A token may have
- * just been created on another node, so before rejecting it, this waits as for a read (key_wait.h)
- * and checks again. If the leader does not confirm the read, the local state decides. */
+ * just been created on another node, so before rejecting one, wait until this node is up to date
+ * (key_wait.h) and check again. If the leader cannot confirm that, the local state decides. */
 void access_call(struct request *request, struct route_handler handler);
 
 /* GET /v1/whoami. */
 void whoami_get(struct request *request);
 
-/* The audit log covers changes to members, tokens and namespaces, backup reads, and rejected
- * requests. access_audit() writes the line; @address is the client's address. */
+/* Audited requests are admin writes (such as to members, tokens and namespaces), backup reads,
+ * and all 401s and 403s. access_audit() writes the log line; @address is the client's address. */
 bool access_is_audited(const struct request *request, const struct response *response);
 void access_audit(const struct request *request, const struct response *response,
                   const char *address);

@@ -26,8 +26,8 @@ struct caller {
 #define CALLER_NODE "(node)" /* The caller name of other nodes. No token can have this name. */
 
 /* Identify the caller of @request. Returns STATUS_NOT_FOUND for an unknown Holdfast token,
- * STATUS_INVALID for a rejected JWT (see @error), STATUS_PERMISSION for a valid token that was sent
- * unencrypted, and STATUS_NO_LEADER if this node does not have the state yet. */
+ * STATUS_INVALID for a rejected JWT (see @error), STATUS_PERMISSION for a valid token sent
+ * unencrypted from another machine, and STATUS_NO_LEADER if this node has no state yet. */
 MUST_USE enum status caller_find(const struct request *request, struct view *view,
                                  struct caller *caller, struct error *error);
 

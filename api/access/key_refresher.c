@@ -30,7 +30,8 @@
 /* Minimum interval between fetches that are triggered by key ids seen only once. */
 #define QUIET_MS 60000u
 #define HEADERS  1024u
-/* Signature failures after which a JWT header counts as repeated. One request causes two. */
+/* A JWT header counts as repeated after this many signature failures. A rejected request is
+ * checked twice, so one request alone causes two. */
 #define REPEATED 3u
 
 /* The refresh state of an issuer that has a keys_url. */
@@ -121,8 +122,8 @@ static uint64_t cluster_time_ms(struct key_refresher *refresher)
     return api_node_status(refresher->thread)->time_ms;
 }
 
-/* Return half the time until the next marked key in @keys is removed. Fetches thus get more
- * frequent: each node can still see the key again, and the removal happens on time. */
+/* Return half the time until the earliest removal time in @keys (key_merge.h). Fetches thus get
+ * more frequent: each node can still find the key again, and the removal is not late. */
 static uint64_t wait_for_marks_ms(struct key_refresher *refresher, struct slice keys)
 {
     const uint64_t mark_ms = key_merge_first_mark(keys);
@@ -409,7 +410,7 @@ static struct source *take_due(struct key_refresher *refresher)
 
 static void start_due_jobs(struct key_refresher *refresher, struct view *view)
 {
-    enum status status = list_sources(refresher, view); /* The store logs corruption itself. */
+    enum status status = list_sources(refresher, view); /* The store reports corruption itself. */
     struct source *source;
 
     while (status == STATUS_OK && refresher->n_jobs < MAX_JOBS &&

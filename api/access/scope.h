@@ -21,8 +21,7 @@ MUST_USE enum status scope_items(struct input *input, struct slice prefix);
 MUST_USE enum status scope_sessions(struct input *input, struct slice user_id);
 
 /* With partial rights, reject a change feed unless @prefix (a resource path) and @user_id limit
- * it to what the caller may read. An empty @prefix becomes "sessions/" if @user_id is the
- * caller. */
+ * it to what the caller may read. If @user_id is the caller, @prefix defaults to "sessions/". */
 MUST_USE enum status scope_changes(struct input *input, struct slice *prefix, struct slice user_id);
 
 /* Like view_session(), but with partial rights, other users' sessions are STATUS_NOT_FOUND, even
@@ -30,12 +29,12 @@ MUST_USE enum status scope_changes(struct input *input, struct slice *prefix, st
 MUST_USE enum status scope_view_session(const struct request *request, enum right needed,
                                         struct view *view, uint64_t namespace_id, struct slice id,
                                         struct session_row *row);
-/* With partial rights, append the caller's id to @user_id, for a stream's later ownership checks.
- */
+/* With partial rights, append the caller's id to @user_id, for a stream's ownership checks. */
 void scope_remember_user(const struct request *request, struct buffer *user_id);
 
 /* True if @user_id (empty for full rights) may see @task, which refers to @session. False if the
- * task is another user's, or may belong to an earlier session with the same id. */
+ * task is another user's, or has no user and predates the session, whose id may have been
+ * reused. */
 bool scope_may_see_task(struct slice user_id, const struct session_row *session,
                         const struct task_row *task);
 
