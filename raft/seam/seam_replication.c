@@ -47,8 +47,8 @@ static uint64_t free_bytes_of(struct seam *seam, const struct window *window)
     } else if (n_in_flight > 1) {
         return 0; /* The sizes of the entries in flight are no longer known. */
     } else if (n_in_flight == 1) {
-        /* Do not wait for an empty window. That may never happen, because a second entry is
-         * always allowed. */
+        /* Count the one entry in flight instead of waiting for an empty window. The window may
+         * never drain, because a second entry is always allowed. */
         used = window->last_bytes;
     }
     return used < seam->options.window_bytes ? seam->options.window_bytes - used : 0;
