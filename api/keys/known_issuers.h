@@ -36,7 +36,7 @@ MUST_USE enum status known_issuers_refresh(struct known_issuers *issuers, struct
 
 /* Find the first issuer, by name, that matches the token's unverified "iss" and audience.
  * Returns STATUS_NOT_FOUND if none matches "iss", or STATUS_PERMISSION if only the audience
- * differs. */
+ * differs. In both cases, @error has the reason. */
 MUST_USE enum status known_issuers_find(struct known_issuers *issuers, const struct jwt *jwt,
                                         struct known_issuer **issuer, struct error *error);
 
