@@ -7,8 +7,9 @@
  *    guest, as a "visitor" that forms or joins a cluster.
  *
  * Anyone can connect and send anything, so greetings are limited in number, size and time, and log
- * lines are rate-limited. At the limit, the oldest greeting is dropped; members greet immediately,
- * so they get through a flood. Checking a key is costly, so only a few run per loop iteration. */
+ * lines are rate-limited. At the limit, the oldest unauthenticated greeting is dropped first.
+ * Members greet immediately, so they get through a flood. TLS handshakes are costly, so only a few
+ * start per loop iteration. */
 #include "raft/net/peer_private.h"
 
 #include <inttypes.h>

@@ -3,11 +3,11 @@
  *
  * Without either, connections are plain, and limited to this machine unless the operator allows
  * more. A node with an authority accepts only encrypted connections, even over loopback, unless
- * --allow-insecure-peers is set or it started without the authority. In those cases it still tries
+ * --allow-insecure-peers is set or it started without any key. In those cases it still tries
  * encryption first, so a running cluster can be given an authority one node at a time.
  *
- * The only key of a node with an invitation is the invitation's secret. The leader connects with
- * that secret, and delivers the authority together with its offer of membership. */
+ * Until an invited node has the authority, it accepts only the invitation's secret. The leader
+ * connects with that secret, and delivers the authority together with its offer of membership. */
 #ifndef HOLDFAST_RAFT_PEER_KEYS_H
 #define HOLDFAST_RAFT_PEER_KEYS_H
 

@@ -22,8 +22,8 @@ struct member {
      * reset the next dial instead of refusing it. That dial is therefore retried once,
      * immediately. */
     bool may_be_exiting;
-    /* The member has connected to us since we last dialled it. So it is running and knows this
-     * node, and the backoff after a failure or refusal can be skipped. */
+    /* Since the last dial, the member has connected to us while "out" was down. So it is running
+     * and knows this node, and the backoff after a failure or refusal can be skipped. */
     bool has_called;
     uint64_t up_ms; /* When "out" was established. */
     uint64_t replace_at_ms;
