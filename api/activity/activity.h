@@ -20,7 +20,7 @@
 /* Part of the wire protocol: never change or reuse a number. */
 enum activity_topic { TOPIC_RATES = 1, TOPIC_SLOW = 2, TOPIC_AUDIT = 3 };
 
-/* Any client can cause 401s and 403s, so they have their own list and cannot evict deletions. */
+/* Any client can cause 401s and 403s. Their own list keeps them from evicting audit records. */
 enum activity_list { ACTIVITY_SLOW, ACTIVITY_AUDITED, ACTIVITY_REFUSED, ACTIVITY_LISTS };
 
 /* Request counts of one api thread since startup. Only that thread writes them. */

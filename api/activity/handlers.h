@@ -1,7 +1,6 @@
 /* The handlers that collect recent activity from all members.
  *
- * A handler responds exactly once, immediately or later, on the same thread
- * (api/http/request.h). */
+ * A handler responds exactly once, now or later, on the same thread (api/http/request.h). */
 #ifndef HOLDFAST_API_ACTIVITY_HANDLERS_H
 #define HOLDFAST_API_ACTIVITY_HANDLERS_H
 

@@ -1,5 +1,5 @@
 /* Stores the records of audited requests, and logs deletions and bulk task actions.
- * access_audit() logs rejected requests, backups and administration. */
+ * access_audit() logs the others: 401s and 403s, backup reads and admin writes. */
 #include "api/activity/recorder.h"
 
 #include <jansson.h>
