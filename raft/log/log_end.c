@@ -38,7 +38,7 @@ static enum status look_at_reached(const char *directory, struct findings *findi
 
     if (status == STATUS_CORRUPT) {
         (void)snprintf(findings->doubt, sizeof findings->doubt,
-                       "the record of how far the log reached is damaged"); /* Not truncated. */
+                       "the record of how far the log reached is damaged"); /* The text fits. */
     } else if (status != STATUS_OK) {
         return status;
     } else if (findings->reached > findings->log.last_index) {

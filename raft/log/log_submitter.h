@@ -1,4 +1,4 @@
-/* Moves two of libraft's log operations that can block off the consensus thread.
+/* Runs two blocking operations of libraft's log outside the consensus thread.
  *
  * Writes: libraft submits non-blocking writes (RWF_NOWAIT). The kernel rejects one if the file's
  * timestamp must be updated, which happens once per clock tick (usually 4 ms). libraft then retries

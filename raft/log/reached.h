@@ -39,10 +39,10 @@ struct reached_options {
 /* Only the consensus thread may call the functions below. The index is not raised until
  * reached_begin() is called. */
 struct reached *reached_open(const struct reached_options *options);
-/* Call it only after the loop has stopped. Accepts NULL. */
+/* Call only after the event loop has stopped. Accepts NULL. */
 void reached_close(struct reached *reached);
 
-/* Call it after loading the log, with the log's last @index. */
+/* Call after loading the log, with the log's last @index. */
 void reached_loaded(struct reached *reached, uint64_t index);
 /* Start raising the index, once the cluster's feature level allows the file. Idempotent. */
 void reached_begin(struct reached *reached);
@@ -50,11 +50,11 @@ void reached_begin(struct reached *reached);
 /* Replaces raft_io's append(). Callbacks run in the order of the appends. */
 int reached_append(struct reached *reached, struct raft_io_append *request,
                    const struct raft_entry entries[], unsigned n, raft_io_append_cb cb);
-/* Call it before libraft truncates the log after @last, or replaces it with a checkpoint at
+/* Call before libraft truncates the log after @last, or replaces the log with a checkpoint at
  * @last. Lowers the index synchronously if necessary. Fails like note_file_write(). */
 MUST_USE enum status reached_continue_after(struct reached *reached, uint64_t last,
                                             struct error *error);
-/* Call it before libraft stores a log checkpoint, because that closes the current segment. */
+/* Call before libraft stores a log checkpoint, because that closes the current segment. */
 void reached_end_segment(struct reached *reached);
 
 #endif
