@@ -30,7 +30,7 @@ struct download {
     struct contents *contents;
     struct contents_source source;
     bool is_head;
-    struct download_response response; /* Filled in by the reader before its first wake-up. */
+    struct download_response response; /* The reader sets this before it first posts @wake. */
     atomic_bool is_canceled;
 
     struct buffer filling; /* Only the reader thread uses this buffer. */

@@ -1,7 +1,6 @@
 /* The handlers of members, tokens, issuers, snapshots and archives.
  *
- * A handler responds exactly once, immediately or later, on the same thread
- * (api/http/request.h). */
+ * A handler responds exactly once, now or later, on the same thread (api/http/request.h). */
 #ifndef HOLDFAST_API_ADMIN_HANDLERS_H
 #define HOLDFAST_API_ADMIN_HANDLERS_H
 
