@@ -6,8 +6,7 @@
 
 /* Default silence after which a member is lost; long enough for a process or machine to restart. */
 #define LOST_MS 30000u
-/* A new leader waits this long to hear from live members, as it may have been partitioned
- * itself. */
+/* How long a new leader waits to hear from live members; it may have been partitioned itself. */
 #define LED_MS 5000u
 
 /* True if @member is permanent, and is waiting to be removed or promoted to voter. */

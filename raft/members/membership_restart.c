@@ -1,6 +1,6 @@
 /* Decides which member may restart, so that automated restarts and upgrades run one at a time.
  *
- * A member holds the turn while it is drained, and its next process clears that flag. The leader
+ * A member holds the turn while it is marked as drained; its restart clears the mark. The leader
  * decides from the member table, while none of its other proposals for that table is pending; a new
  * leader first executes those of earlier leaders. So two members never hold the turn at once. */
 #include <inttypes.h>

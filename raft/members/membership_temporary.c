@@ -5,8 +5,7 @@
 
 #include "raft/members/membership.h"
 
-/* A new leader waits this long to hear from live members, as it may have been partitioned
- * itself. */
+/* How long a new leader waits to hear from live members; it may have been partitioned itself. */
 #define LED_MS 30000U
 
 bool membership_is_temporary(const struct membership_table *table, uint64_t id)

@@ -31,7 +31,7 @@ __attribute__((format(printf, 4, 5))) static void add(struct search *search, enu
     warning->kind = kind;
     warning->member = member;
     va_start(arguments, format);
-    (void)vsnprintf(warning->text, sizeof warning->text, format, arguments); /* May be truncated. */
+    (void)vsnprintf(warning->text, sizeof warning->text, format, arguments); /* Truncation is OK. */
     va_end(arguments);
 }
 
@@ -139,7 +139,7 @@ static void look_at_silence(struct search *search, const struct node_member *mem
     }
 }
 
-/* The disk alarm only clears at 25% above the floor; see agreement_watch.c. */
+/* The disk alarm only clears at 25% above --free-disk-floor; see agreement_watch.c. */
 static void look_at_disk(struct search *search, const struct node_member *member)
 {
     uint64_t floor = search->status->free_disk_floor_bytes;
@@ -220,7 +220,7 @@ static void append_name(char *text, size_t size, const char *name)
     size_t used = strlen(text);
 
     (void)snprintf(text + used, size - used, "%s%s", used == 0 ? "" : ", ",
-                   name); /* May be truncated. */
+                   name); /* Truncation is OK. */
 }
 
 static void look_at_voters(struct search *search)

@@ -68,8 +68,8 @@ static bool is_preferred(const struct node_status *status, const struct node_mem
     return member->id < other->id;
 }
 
-/* The preferred writer, regardless of which targets it has. Versions before feature level 3
- * report no targets, and write only if they are this member. */
+/* The preferred writer, regardless of which targets it has. A node whose version predates feature
+ * level 3 reports no targets, and writes only if it is the member that this function selects. */
 static const struct node_member *first_of_all(const struct node_status *status)
 {
     const struct node_member *first = NULL;
