@@ -83,8 +83,8 @@ static void on_warm(struct message *message)
     free_job(job);
 }
 
-/* Identify a page for the "recently read" check. The sequence bounds are divided by the page
- * size, so that a client that polls for new events usually gets the same hash. */
+/* Identify a page for the "recently read" check. The sequence bounds are divided by the row
+ * limit, so that a client that polls for new events usually gets the same hash. */
 static uint64_t hash_page(const struct request *request, const struct history_range *range,
                           const struct page_query *query)
 {

@@ -6,7 +6,7 @@
 #include "api/render/render.h"
 #include "base/core/limits.h"
 
-/* The respond callback of one read: stores its response for inclusion in the transaction's. */
+/* The respond callback of one read: saves its response, to be added to the combined results. */
 static void capture(struct request *request, struct response *response)
 {
     *(struct response *)request->owner = *response; /* Takes ownership of the buffers. */
