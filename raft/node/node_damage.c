@@ -56,7 +56,7 @@ enum node_exit node_mark_exit(struct node *node, enum node_exit why, const struc
     }
     if (identity_write_mark(node->data_directory, name, error->text, part, &failure) != STATUS_OK) {
         log_error("node", "could not mark the data directory: %s", failure.text);
-        /* Without the marker the node must not restart itself, as NODE_EXIT_DIFFERS would. */
+        /* NODE_EXIT_DIFFERS restarts the node, which must not happen without the marker. */
         return why == NODE_EXIT_DIFFERS ? NODE_EXIT_DIVERGED : why;
     }
     return why;

@@ -144,10 +144,10 @@ bool node_on_bootstrap_hello(void *data, const struct frame_hello *hello)
     struct node *node = data;
 
     if (hello->purpose == PURPOSE_JOIN) {
-        return true; /* Any caller may learn this node's identity; on_offer() validates offers. */
+        return true; /* Any peer may learn this node's identity; on_offer() validates offers. */
     }
 
-    /* If this node is not forming a cluster, the caller only needs its identity in the reply. */
+    /* If this node is not forming a cluster, the peer only needs the identity in the reply. */
     return node->forming == NULL || forming_heard(node->forming, hello);
 }
 

@@ -7,7 +7,8 @@
 #include "raft/model/member_name.h"
 #include "raft/seam/messages.h"
 
-/* Drop log entries above this queue size, so that they do not delay all other frames to a peer. */
+/* Drop messages with log entries while more than this is queued for a peer, so that they do not
+ * delay all other frames to that peer. */
 #define MOST_QUEUED_BYTES (8u << 20)
 
 static bool brings_entries(const struct raft_message *message)

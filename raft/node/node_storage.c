@@ -45,7 +45,8 @@ static uint64_t count_for_reserve(void *data, uint64_t free_bytes)
     return free_bytes + at_most(bytes, floor / 4) < floor ? 0 : bytes;
 }
 
-/* Counts at most half of the floor, so that the other half stays free for the log and the state. */
+/* Count snapshot and export files as free space, but only up to half of --free-disk-floor, so that
+ * the other half stays free for the log and the state. */
 uint64_t node_storage_count_for_floor(void *data, uint64_t free_bytes)
 {
     const struct node_storage *storage = data;
@@ -94,8 +95,7 @@ static enum status open_store(struct node_storage *storage, const struct store_o
     enum status status = store_open(options, &storage->store, error);
     bool was_scrubbed;
 
-    /* Skip the startup scrub after a fault in a snapshot, because it would hit the same bad
-     * page. */
+    /* After a fault in a snapshot, skip the startup scrub: it would hit the same bad page. */
     return status == STATUS_OK && storage->options.settings->scrub_interval_s > 0 &&
                    storage->options.settings->snapshot_fault == SNAPSHOT_FAULT_NONE
                ? scrub_if_small(storage->store, &was_scrubbed, error)
