@@ -31,7 +31,7 @@ struct body_source {
      * shutdown, each waiting source is read once more, with api_thread.is_draining set; see the top
      * of this file. */
     enum body_progress (*read)(struct body_source *source, size_t size, struct buffer *bytes);
-    /* Release the source. Called exactly once, when the body ends or the client disconnects. */
+    /* Release the source. Called exactly once, when the body ends or the connection closes. */
     void (*close)(struct body_source *source);
     /* Private: set by the consumer of the body (connection_output.c, or a test). */
     void (*on_resume)(struct body_source *source);
