@@ -21,7 +21,7 @@ struct metric {
     enum metric_form form;
     size_t offset;       /* Offset of the first series' value in struct metric_values. */
     size_t count_offset; /* For a summary: offset of its count. @offset is then its sum, in ns. */
-    unsigned divisor;    /* The value is divided by this, unless it is 0. */
+    unsigned divisor;    /* The value is divided by this; 0 means no division. */
     int decimals;
     const char *labels;       /* The label names, separated by ", ". */
     const char *const *words; /* For an array: the label value of each element, then NULL. */
