@@ -4,7 +4,7 @@
  * 2. on_timer() dials the next donor; on_dialled() calls the owner's on_connected().
  * 3. on_frame() passes the donor's frames to the owner.
  *
- * After a failed dial, a broken connection or a timeout, on_failed() decides when to retry. */
+ * After a failed dial, a broken connection or a timeout, the owner decides when to retry. */
 #include "raft/recovery/donor_link.h"
 
 #include <inttypes.h>

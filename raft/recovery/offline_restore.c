@@ -182,7 +182,7 @@ static enum status find_copy(struct restoring *restoring, struct error *error)
     return refuse_copy(error);
 }
 
-/* Format the restore's target as a string. Two runs with equal strings restore the same point. */
+/* Format the restore's target as a "goal" string. Runs with equal goals restore the same point. */
 static void describe_goal(const struct restoring *restoring, char goal[STATE_COPY_GOAL_BYTES])
 {
     const struct restore_options *wanted = restoring->options->archive;
@@ -470,8 +470,7 @@ static enum status open_source(struct restoring *restoring, struct error *error)
     wanted.has_copy =
         options->from_state != NULL || (is_unfinished(options->directory) && !options->starts_over);
     wanted.is_alone = true;
-    /* Appending leaves holes in the file, which a later run on a prepared copy would fill
-     * slowly. */
+    /* Appending leaves holes in the file, which would slow down the next run on this copy. */
     wanted.appends = !options->prepares;
     wanted.on_loaded = on_loaded;
     wanted.loaded_data = restoring;

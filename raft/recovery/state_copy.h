@@ -28,14 +28,13 @@ MUST_USE enum status state_copy_forget(const char *directory, struct error *erro
 MUST_USE enum status state_copy_discard(const char *directory, struct error *error);
 
 /* Copy the state from @source to @directory. @source is a stopped node's data directory or its
- * state/, and is only read. Returns STATUS_BUSY if the node is running, STATUS_MISMATCH if it is of
- * another cluster than @copy, STATUS_CORRUPT if it is marked as damaged, and STATUS_NOT_FOUND if it
- * has no state. */
+ * state/, and is only read. Returns STATUS_BUSY if the node is running, STATUS_MISMATCH if its
+ * cluster differs from @copy's, STATUS_CORRUPT if it is marked as damaged, and STATUS_NOT_FOUND if
+ * it has no state. */
 MUST_USE enum status state_copy_adopt(const char *source, const char *directory,
                                       const struct state_copy *copy, struct error *error);
 
-/* Continue scrubbing the copy until the pass ends or @most_ms has passed. Fails like
- * scrub_step(). */
+/* Scrub the copy further, until the pass ends or for @most_ms. Fails like scrub_step(). */
 MUST_USE enum status state_copy_scrub(const char *directory, uint64_t most_ms, struct error *error);
 
 #endif

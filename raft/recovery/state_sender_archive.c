@@ -136,8 +136,7 @@ static void send_steps(struct guest *guest, struct slice steps)
         refuse_steps(guest, &error);
         return;
     }
-    /* Always report that more entries follow: only a response from the journal may signal the
-     * end. */
+    /* Always report that more entries follow: only the journal can tell that none are left. */
     journal_statistics(guest->sender->options.journal, &journal);
     frame.steps.last_index =
         journal.last_index > guest->feed_index ? journal.last_index : guest->feed_index + 1;
