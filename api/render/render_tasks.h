@@ -14,7 +14,7 @@ void render_instance(struct buffer *text, const struct instance_row *row);
 void render_task(struct buffer *text, const struct task_row *row, const struct task_values *values,
                  unsigned level);
 void render_step(struct buffer *text, const struct step_row *row, bool with_value);
-/* Render a short form of the task, with little more than its id, status and error. */
+/* Render the short form of a task that event streams use for status updates. */
 void render_task_status(struct buffer *text, const struct task_row *row);
 
 /* If the leader has not stored the next run time yet, it is computed from @now_ms, which comes
