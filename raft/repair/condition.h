@@ -77,7 +77,7 @@ void condition_peer_down(struct condition_exchange *condition, uint64_t peer);
 /* Send this node's condition frame to all peers whose version supports it. */
 void condition_tell(struct condition_exchange *condition, uint64_t now_ms);
 
-/* True if this node may send or accept the election message that @ballot describes. */
+/* True if this node may take part in the election that @ballot describes. */
 bool condition_allows_ballot(struct condition_exchange *condition,
                              const struct seam_ballot *ballot);
 

@@ -77,7 +77,7 @@ void doubt_disregard(struct doubt *doubt, const struct known_peer *peer);
 
 void doubt_tick(struct doubt *doubt, uint64_t now_ms);
 
-/* True if this node may send or accept the election message that @ballot describes. */
+/* True if this node may take part in the election that @ballot describes. */
 bool doubt_allows(struct doubt *doubt, const struct seam_ballot *ballot);
 
 /* End the doubt, because an operator has accepted the possible loss of entries. */

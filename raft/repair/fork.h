@@ -29,7 +29,8 @@ bool fork_hear(struct fork *fork, const struct frame_condition *condition, bool 
 /* True if this node has found a contradiction recently. The result is sent to the peer. */
 bool fork_is_found(const struct fork *fork, uint64_t now_ms);
 
-/* True if either node has recently found a contradiction. Blocks Raft messages and transfers. */
+/* True if either node has recently found a contradiction. The two then exchange no Raft messages
+ * and no state. */
 bool fork_is_conflict(const struct fork *fork, uint64_t now_ms);
 
 enum fork_verdict {

@@ -410,7 +410,7 @@ enum status repair_prepare(const struct repair_options *options, struct repair *
 /* --- Advice for the operator --- */
 
 /* True if the other voters are not a majority. Below feature level 5, the identity file lists only
- * the initial members, so this is true only if there was one. */
+ * the initial members; the result is then true only if the cluster was formed with one member. */
 static bool lacks_majority(const struct findings *found)
 {
     if (found->cluster.n_members == 0) {

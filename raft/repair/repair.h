@@ -39,9 +39,9 @@ MUST_USE enum status repair_prepare(const struct repair_options *options, struct
 bool repair_is_next(const struct repair_options *options, const struct data_mark *found,
                     struct error *why_not);
 
-/* After damage that is not repaired, log the command that removes this member. If the other
- * voters are no majority, log the command that restores the cluster from @archive instead. Any
- * thread. */
+/* After damage that is not repaired, log the command that removes this member. If the other voters
+ * are not a majority, log the command that restores the cluster from the repositories in @archive
+ * instead. Callable from any thread. */
 void repair_advise(const struct repair_options *options, const char *archive);
 
 #endif
