@@ -4,8 +4,7 @@
  * 4. After a signal, or the end of standard input with --stop-on-eof, stop the node.
  * 5. When the node has ended, for whatever reason, remove the directory.
  *
- * If this process is killed, the kernel kills the node, and the next start removes the directory.
- */
+ * If this process is killed, the kernel kills the node; the next start removes the directory. */
 #include "daemon/dev.h"
 
 #include <errno.h>
@@ -209,8 +208,7 @@ static int supervise(const struct dev *dev)
             stop_node(dev);
         }
         if (sources[NOTIFY].revents != 0 && skip_input(sources[NOTIFY].fd) && stage == STARTING) {
-            /* Probe only from now on: before, another server could have answered on a fixed
-             * port. */
+            /* Start probing only now: earlier, another server could answer on a fixed port. */
             stage = LISTENING;
         }
         if (stage == LISTENING && is_ready(dev)) {

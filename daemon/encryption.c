@@ -63,8 +63,7 @@ static enum status find_authority(struct options *options, const struct identity
     return STATUS_OK;
 }
 
-/* Validate the invitation, or drop it if it is not needed: a used one often stays in the
- * settings. */
+/* Validate the invitation, or drop it if not needed: a used one often stays in the settings. */
 static enum status check_invitation(struct options *options, const struct identity *identity,
                                     bool has_authority, struct error *error)
 {

@@ -21,8 +21,7 @@
 #include "raft/seam/allocator.h"
 
 #define FEW_FILES 1024
-/* Far fewer files than a node needs. With even fewer, libuv aborts while creating the first
- * loop. */
+/* Far fewer files than a node needs. With even fewer, libuv aborts creating the first loop. */
 #define LEAST_FILES 16
 
 /* "ulimit -v" and "ulimit -d" also count memory that is only reserved: stacks and malloc()
@@ -30,7 +29,8 @@
  * for a thread when the stack size is unlimited. */
 #define STACK_BYTES       (8u << 20)
 #define SMALL_STACK_BYTES (2u << 20)
-#define ALL_STACKS_BYTES  (96u << 20) /* All thread stacks; libuv's pool keeps large ones. */
+/* Memory to set aside for all thread stacks, including libuv's pool, whose stacks stay large. */
+#define ALL_STACKS_BYTES (96u << 20)
 /* A malloc() arena reserves 64 MiB of address space. Allow one per this many bytes of memory. */
 #define BYTES_PER_HEAP (512u << 20)
 

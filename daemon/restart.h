@@ -7,7 +7,7 @@
 
 /* State that the process passes to its successor across a restart. */
 struct restart_note {
-    bool owns_drain; /* A requested drain stays in effect; see node_owns_drain(). */
+    bool owns_drain; /* True if a drain stays in effect after the restart (node_owns_drain()). */
     enum snapshot_fault snapshot_fault;
 };
 

@@ -1,7 +1,7 @@
-/* Signal handling, and the time limit for shutdown.
+/* Signal handling, and the time limit for shutdown. Main thread only.
  *
- * SIGTERM and SIGINT stop the process. SIGHUP, SIGUSR1 and SIGUSR2 are ignored; closed terminals
- * send them, and so do tools that expect a reload of logs or settings. Main thread only. */
+ * SIGTERM and SIGINT stop the process. SIGHUP, SIGUSR1 and SIGUSR2 are ignored, because they come
+ * from a closed terminal, or from tools that expect a reload of logs or settings. */
 #ifndef HOLDFAST_DAEMON_SIGNALS_H
 #define HOLDFAST_DAEMON_SIGNALS_H
 
