@@ -56,8 +56,8 @@ static bool starts_with(struct slice text, const char *start)
     return slice_starts_with(text, slice_of_string(start));
 }
 
-/* The size in bytes of the blank at the start of @text, or 0. Besides ASCII whitespace, this
- * accepts the no-break space (pasted from web pages) and the byte-order mark (from concatenated
+/* The size in bytes of the blank at the start of @text, or 0. A blank is ASCII whitespace other
+ * than a newline, a no-break space (pasted from web pages), or a byte-order mark (from concatenated
  * files). */
 static size_t measure_blank(struct slice text)
 {
@@ -116,8 +116,7 @@ static void skip_space(struct reader *reader)
 
 /* --- Keys --- */
 
-/* Returns the key at the start of @text, without its quotation marks, if any. *@size includes
- * them. */
+/* Returns the key at the start of @text, unquoted. *@size includes any quotation marks. */
 static struct slice measure_key(struct slice text, size_t *size)
 {
     bool has_quotes = text.size > 0 && (text.data[0] == '"' || text.data[0] == '\'');

@@ -287,7 +287,7 @@ static enum status set_word(char **place, const char *text)
     return STATUS_OK;
 }
 
-/* Paths are made absolute, because they are passed to processes with other working directories. */
+/* Store the path as an absolute one, because it may be passed to other processes. */
 static enum status set_path(char **place, const char *text, struct error *error)
 {
     char *absolute;

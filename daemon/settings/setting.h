@@ -65,8 +65,7 @@ const char *setting_variable(const char *name, char variable[SETTING_VARIABLE_BY
 
 /* Find a setting by name, ignoring case and treating "_" as "-". Returns NULL if there is none. */
 const struct setting *setting_find(struct slice name);
-/* The setting name closest to @name, which may be an environment variable; NULL if none is
- * close. */
+/* The setting name closest to @name (possibly an environment variable); NULL if none is close. */
 const char *setting_suggest(struct slice name);
 
 /* Parse @text and store it as the setting's value. On STATUS_INVALID, the value is unchanged,
