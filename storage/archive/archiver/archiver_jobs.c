@@ -273,8 +273,7 @@ enum status archiver_finish_job(struct archiver *archiver, struct error *error)
 
 #define VERIFY_RANGE_MS (24 * HOUR_MS)
 
-/* Pick a random time within the last day, so that over time all kinds of restore path are
- * tested. */
+/* Pick a random time within the last day, so that every kind of restore path gets tested. */
 static uint64_t draw_point_ms(struct archiver *archiver)
 {
     const struct catalog *catalog = &archiver->catalog;
@@ -361,8 +360,7 @@ static enum status launch(struct archiver *archiver, struct error *error)
     if (status != STATUS_OK) {
         return status;
     }
-    /* Date the backup by its contents: retention counts from then, so erased data expires on
-     * time. */
+    /* Date the backup by its contents, so that retention removes erased data on time. */
     if (jobs->kind != JOB_EXPORT_COPY) {
         const uint64_t time_ms = archiver_time_ms(archiver);
 

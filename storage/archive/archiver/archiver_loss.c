@@ -7,9 +7,9 @@
  * upload. If it is gone, the catalog is reloaded, and the chain continues at its current end: from
  * the journal if possible, or else with a full backup.
  *
- * A damaged object cannot be rewritten, because names are never reused, so a new full backup makes
- * it unnecessary. Each interval checks the header of the newest incremental backup, and that the
- * newest full backup exists. Merging and test restores read the rest. */
+ * A damaged object cannot be rewritten, because names are never reused. Instead, a new full backup
+ * makes it unnecessary. Each interval checks the header of the newest incremental backup, and that
+ * the newest full backup exists. Merging and test restores read the rest. */
 #include <inttypes.h>
 #include <stdio.h>
 

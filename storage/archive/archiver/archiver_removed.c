@@ -71,8 +71,7 @@ enum status archiver_prune_removed(struct archiver *archiver, struct error *erro
 
     while (status == STATUS_OK && reader.rest.size > 0) {
         status = prune_chain(archiver, wire_get_u64(&reader), error);
-        /* Skip a chain that cannot be read, for example because it was encrypted with another
-         * key. */
+        /* Skip an unreadable chain, such as one that was encrypted with another key. */
         if (status == STATUS_PERMISSION || status == STATUS_CORRUPT || status == STATUS_MISMATCH ||
             status == STATUS_UNSUPPORTED) {
             log_warn("archive", "keeping the backups of a removed member repository=%s: %s",

@@ -88,8 +88,7 @@ static bool may_record_change(const struct archiver *archiver)
            (options->is_time_current == NULL || options->is_time_current(options->data));
 }
 
-/* Write a retention mark if one is needed. A failure is retried later, and does not stop
- * backups. */
+/* Write a retention mark if needed. A failure is retried later, and does not stop backups. */
 static void record_setting(struct archiver *archiver, bool is_chosen)
 {
     const unsigned days = setting_days(archiver);

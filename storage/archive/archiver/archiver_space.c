@@ -13,8 +13,8 @@
 
 /* A job's overhead: one segment in a work file, and one segment of margin above the reserve. */
 #define JOB_BYTES (2ull * REPOSITORY_OBJECT_BYTES)
-/* Incremental backups leave only 1/DELTA_RESERVE_PARTS of the disk reserve free, because client
- * writes also continue within the reserve. */
+/* Incremental backups may use the disk reserve until only 1/DELTA_RESERVE_PARTS of it is free,
+ * because client writes also continue within the reserve. */
 #define DELTA_RESERVE_PARTS 8u
 
 static uint64_t minus(uint64_t a, uint64_t b)

@@ -73,8 +73,7 @@ enum status archiver_watch_other(struct archiver *archiver, struct error *error)
     archiver->marks.was_full = false;
     archiver->marks.skips_delay = false;
     archiver_give_up_merge(archiver);
-    /* Never skip the check after a failure, because the turn would then be reported as a
-     * recovery. */
+    /* Always check after a failure, because a turn without the check would count as a recovery. */
     if (archiver->n_retries == 0 && clock_ms() < archiver->watch_due_ms) {
         return STATUS_OK;
     }

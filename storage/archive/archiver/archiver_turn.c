@@ -24,8 +24,8 @@ static enum status make_deltas(struct archiver *archiver, bool is_forced, struct
     enum status status = STATUS_OK;
 
     journal_statistics(archiver->options.journal, &journal);
-    if (archiver->chain.history !=
-        CHAIN_OWN) { /* The journal may have just reached the chain's end. */
+    /* Check the chain's end again, because the journal may have just reached it. */
+    if (archiver->chain.history != CHAIN_OWN) {
         status = archiver_check_end(archiver, error);
         /* Callers would mistake STATUS_NOT_FOUND for a gap in the journal. */
         status = status == STATUS_NOT_FOUND ? STATUS_IO : status;
@@ -148,8 +148,8 @@ void archiver_lift_journal_limit(struct archiver *archiver, bool is_archiving)
     }
 }
 
-/* True if this node should start a full backup. A node that has temporarily taken over leaves
- * scheduled full backups to the chosen writer, unless that node fails to write. */
+/* True if this node should start a full backup. A node that has temporarily taken over starts one
+ * only on request, or if the chosen writer fails to write. */
 static bool wants_full(const struct archiver *archiver, bool is_chosen)
 {
     const struct archiver_options *options = &archiver->options;
@@ -176,7 +176,7 @@ static enum status back_up(struct archiver *archiver, const struct archiver_turn
     const bool begins_full =
         wants_full(archiver, turn->is_chosen) && !archiver_other_has_copy(archiver);
     const bool is_test_due = may_test && archiver_verify_is_due(archiver);
-    /* A test restore may choose a point before the newest full backup, so archive those entries. */
+    /* The chain must reach the newest full backup: a test restore may choose a point before it. */
     const bool is_forced =
         begins_full || turn->is_asked ||
         (is_test_due && archiver->status.last_full.index > archiver_end_of_chain(archiver));

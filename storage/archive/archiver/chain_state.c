@@ -3,8 +3,7 @@
 void chain_state_note(struct chain_state *state, enum chain_event event)
 {
     static const enum chain_history next[][CHAIN_MATCHED + 1] = {
-        /* Rows are the current state. Columns are the events FORGOTTEN, LOADED, DOUBTED,
-         * MATCHED. */
+        /* One row per state. The columns are the events FORGOTTEN, LOADED, DOUBTED and MATCHED. */
         [CHAIN_UNKNOWN] = {CHAIN_UNKNOWN, CHAIN_UNCHECKED, CHAIN_UNKNOWN, CHAIN_UNKNOWN},
         [CHAIN_UNCHECKED] = {CHAIN_UNKNOWN, CHAIN_UNCHECKED, CHAIN_UNCHECKED, CHAIN_OWN},
         [CHAIN_OWN] = {CHAIN_UNKNOWN, CHAIN_OWN, CHAIN_UNCHECKED, CHAIN_OWN},

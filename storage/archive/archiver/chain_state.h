@@ -1,6 +1,5 @@
-/* An archiver's view of its backup chain: whether it has this cluster's history, and whether a
- * full backup is needed before new writes can be restored. Only these functions change it. No
- * I/O. */
+/* An archiver's view of its backup chain: whether it has this cluster's history, and whether new
+ * writes need a full backup before they can be restored. Only these functions change it. No I/O. */
 #ifndef HOLDFAST_STORAGE_ARCHIVE_CHAIN_STATE_H
 #define HOLDFAST_STORAGE_ARCHIVE_CHAIN_STATE_H
 

@@ -22,8 +22,7 @@ enum job_kind {
     JOB_EXPORT_LIVE, /* Make a full backup of the live state. */
 };
 
-/* Pointers are borrowed until job_close(), except full.base and full.cluster_id, which are
- * copied. */
+/* full.base and full.cluster_id are copied. All other pointers are borrowed until job_close(). */
 struct job_options {
     enum job_kind kind;
     const char *url;
