@@ -1,5 +1,5 @@
 /* Finds the incremental backups added to a chain since its catalog was loaded. This takes one short
- * listing and one read, however large the chain is. Blocks on the repository; any thread. */
+ * listing and one read, however large the chain is. Callable from any thread that may block. */
 #ifndef HOLDFAST_STORAGE_ARCHIVE_CATALOG_TAIL_H
 #define HOLDFAST_STORAGE_ARCHIVE_CATALOG_TAIL_H
 

@@ -4,10 +4,10 @@
 
 #include "storage/archive/backup/full.h"
 
-/* Verify the object @name from @source, whose contents are in @fd. Returns STATUS_CORRUPT if it
- * is damaged, and STATUS_NOT_FOUND if its key is not in @keys, so that only its header was checked.
- * Otherwise fails like object_read(). A manifest is decoded into @manifest; the caller closes
- * it. */
+/* Verify the object @name from @source, whose contents are in @fd. Returns STATUS_CORRUPT if it is
+ * damaged, and STATUS_NOT_FOUND if its key is not in @keys, so that only its header was checked.
+ * Otherwise fails like object_read(). A manifest is decoded into @manifest, which the caller must
+ * close. */
 MUST_USE enum status copy_check(const struct repository *source, const char *name, int fd,
                                 const struct master_keys *keys, struct manifest *manifest,
                                 struct error *error);

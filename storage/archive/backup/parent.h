@@ -30,8 +30,7 @@ struct parent {
 void parent_encode(const struct parent *parent, struct buffer *bytes);
 bool parent_decode(struct slice bytes, struct parent *parent);
 
-/* Write @parent to the state. It is durable after rebase() flushes. Fails like
- * txn_begin_write(). */
+/* Write @parent to the state; rebase() later makes it durable. Fails like txn_begin_write(). */
 MUST_USE enum status parent_remember(struct store *store, const struct parent *parent,
                                      struct error *error);
 /* Read the parent from the state. Returns STATUS_NOT_FOUND unless cluster @cluster_id was created
