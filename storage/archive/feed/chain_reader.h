@@ -12,8 +12,8 @@ struct chain_reader {
     char base[NAMES_BASE_BYTES];
     struct catalog catalog;
     void *data;
-    void (*on_skip)(void *data,
-                    const char *why); /* Called when an unusable backup is skipped. May be NULL. */
+    /* Called when an unusable incremental or merged backup is skipped. May be NULL. */
+    void (*on_skip)(void *data, const char *why);
 };
 
 /* Call @cb with each piece of the full backup in @directory, starting at byte @offset of its image.
@@ -29,7 +29,7 @@ MUST_USE enum status chain_reader_level(const struct chain_reader *chain, const 
 
 struct chain_position {
     uint64_t index;
-    uint64_t hash[2]; /* The state's hash at that index. */
+    uint64_t hash[2]; /* hash, revision and time_ms describe the state at that index. */
     uint64_t revision;
     uint64_t time_ms;
     uint64_t bytes; /* Total size of the objects passed so far. */

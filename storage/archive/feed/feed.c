@@ -38,7 +38,7 @@ struct feed {
 
 struct feeds {
     struct feeds_options options;
-    struct feed *slots[FEEDS_MAX]; /* A stopped feed is freed only when its slot is reused. */
+    struct feed *slots[FEEDS_MAX]; /* A stopped feed stays until its slot is reused. */
     pthread_mutex_t mutex;
     pthread_cond_t has_room;
     /* A ring of the directories of damaged full backups, guarded by the mutex. */

@@ -24,8 +24,8 @@ struct feeds_options {
     struct journal *journal;
     const struct master_keys *keys; /* May be NULL. */
     void *data;
-    /* Return the URL of repository @number (from 0), or NULL if there is none. On a feed's
-     * thread. */
+    /* Return the URL of repository @number (from 0), or NULL if there is none. Called on a
+     * feed's thread. */
     const char *(*find_url)(void *data, size_t number);
 };
 
@@ -45,8 +45,7 @@ struct feed_request {
     char cluster_id[IMAGE_CLUSTER_BYTES + 1];
     uint64_t node_id; /* This node's id. */
     uint64_t after;   /* Read the entries after this index, or a backup with a later index. */
-    /* To resume a transfer: if the backup is at begun_index, begun_bytes of its image are
-     * skipped. */
+    /* To resume a transfer: if the backup is at begun_index, skip begun_bytes of its image. */
     uint64_t begun_index;
     uint64_t begun_bytes;
     size_t batch_bytes; /* A batch of log entries is complete once it reaches this size. */
