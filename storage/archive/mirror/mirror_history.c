@@ -8,7 +8,7 @@ enum status mirror_history_stamp(struct view *view, struct mirror_position *posi
     enum status status = change_read(view->txn, position->revision, &set);
 
     if (status == STATUS_OK) {
-        /* Use the revision's own time: a full copy has only set the time at which it began. */
+        /* Use the revision's own time. After a full copy, time_ms is when the copy began. */
         position->time_ms = set.time_ms;
     }
     position->updated_ms = view->state->time_ms;
