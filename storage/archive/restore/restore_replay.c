@@ -129,7 +129,7 @@ static enum status judge_mismatches(struct restore *restore, struct error *error
     if (restore->facts.mismatches == 0) {
         return STATUS_OK;
     }
-    /* Never accept a mismatch after switching chains: only the hash proves a common history. */
+    /* accepts_mismatch is ignored after a switch of chains: only a hash proves a common history. */
     if (!ends_well && (!options->accepts_mismatch || attempt->has_switched)) {
         return refuse_mismatch(restore, error);
     }

@@ -173,8 +173,8 @@ static enum status restore_old_cluster(struct restore *restore, const struct par
         status = error_set(error, STATUS_CORRUPT,
                            "its backups do not lead to the restored state at log index %" PRIu64,
                            parent->old_index);
-    } else if (facts->is_stuck &&
-               chain_walk_skips(status)) { /* Omit the old cluster's last reachable point. */
+    } else if (facts->is_stuck && chain_walk_skips(status)) {
+        /* Do not suggest the last reachable point, because it belongs to the old cluster. */
         *error = old->failure;
     }
     restore->facts.damaged += facts->damaged;
