@@ -3,8 +3,7 @@
 #define IMPORT_BYTES_PER_MS       50000u
 #define REPLAY_BYTES_PER_MS       6000u
 #define LARGE_REPLAY_BYTES_PER_MS 2500u
-/* Ignore a test restore with less expected work than this, because fixed costs dominate its
- * time. */
+/* Ignore a test restore with less expected work than this, because fixed costs dominate it. */
 #define LEAST_MEASURED_MS 2000u
 
 #define STEP_COMPRESSION      3u

@@ -1,7 +1,6 @@
 #include "storage/archive/retention/retention_delay.h"
 
-/* Return a time after the newest mark, whose writer's cluster time may have been ahead of
- * @now_ms. */
+/* Return @now_ms, but at least 1 ms after the newest mark, whose writer may have been ahead. */
 static uint64_t next_mark_ms(const struct catalog *catalog, uint64_t now_ms)
 {
     const uint64_t newest_ms = catalog->retentions[catalog->n_retentions - 1].time_ms;

@@ -23,8 +23,7 @@ static void on_base(void *data, const char *base)
     }
 }
 
-/* Return when a backup was last added to or removed from the chain, from the directories'
- * mtimes. */
+/* Return when a backup was last added to or removed from the chain, from directory mtimes. */
 static uint64_t modified_ms(const char *directory, const char *base)
 {
     static const char *const folders[] = {"", "full", "log"};

@@ -1,6 +1,6 @@
 /* Finds chains in a node's local archive that the node no longer writes: those of a former cluster,
  * or from before a change of --archive. Nothing deletes them automatically, because they may be the
- * only copy of acknowledged writes. Blocks on disk I/O; any thread. */
+ * only copy of acknowledged writes. Callable from any thread that may block on disk I/O. */
 #ifndef HOLDFAST_STORAGE_ARCHIVE_UNUSED_H
 #define HOLDFAST_STORAGE_ARCHIVE_UNUSED_H
 
@@ -17,7 +17,7 @@ struct unused_options {
 struct unused_chain {
     char base[NAMES_BASE_BYTES]; /* "" if no unused chain was found. */
     uint64_t last_time_ms;
-    /* False if the chain is damaged or has another key; last_time_ms is then a file's mtime. */
+    /* False if the chain is damaged or has another key; last_time_ms is then a directory mtime. */
     bool is_readable;
 };
 
