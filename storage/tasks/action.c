@@ -40,7 +40,8 @@ bool action_is_by_holder(const struct execution *execution, const struct task_op
     if (!epoch_is_current(row, given->epoch, execution->numbers_above, result)) {
         return false;
     }
-    if (row->holder.size > 0 && given->epoch != 0) { /* After a restore, the epoch is 0. */
+    /* A task with epoch 0 has no valid holder: a restore invalidates earlier epochs. */
+    if (row->holder.size > 0 && given->epoch != 0) {
         return true;
     }
     result->outcome = OUTCOME_FENCED;
@@ -57,7 +58,8 @@ static bool is_current(const struct execution *execution, const struct task_oper
         return true;
     }
     if (row->steps > 0 && task_has_started(row)) {
-        /* Only the holder may end a task with steps: anyone else would skip the remaining steps. */
+        /* A started task with steps accepts only its holder: anyone else would skip the
+         * remaining steps. */
         return action_is_by_holder(execution, given, row, result);
     }
     return epoch_is_current(row, given->epoch, execution->numbers_above, result);

@@ -309,9 +309,8 @@ enum status agent_count_instance(struct execution *execution, uint64_t agent, bo
 
 /* --- The operations --- */
 
-/* Read the agent and check the preconditions. Returns false if the caller must stop, with an
- * error in *@status or a rejection in @result. Unless @is_needed, a missing agent yields object_id
- * 0. */
+/* Read the agent and check the preconditions. Returns false with an error in *@status or a
+ * rejection in @result. Unless @is_needed, a missing agent yields a row with object_id 0. */
 static bool find_for(struct execution *execution, const struct operation *operation, bool is_needed,
                      struct agent_row *row, struct operation_result *result, enum status *status)
 {

@@ -92,8 +92,7 @@ enum status attempts_resume(struct execution *execution, struct task_row *row)
     }
     last = &history.attempts[history.n - 1];
     if (last->started_at_ms != row->started_at_ms || !slice_equals(last->holder, row->holder)) {
-        /* The entry is for an earlier attempt. The current one has none: its worker
-         * unregistered. */
+        /* The entry is for an earlier attempt; a worker that unregisters leaves no entry. */
         return STATUS_OK;
     }
     history.n--;

@@ -229,8 +229,7 @@ static void set_running(struct execution *execution, struct slice id, uint64_t e
     row->holder_epoch = epoch;
     row->due_ms = row->timeout_ms == 0 ? 0 : row->started_at_ms + row->timeout_ms;
     if (row->due_ms != 0 && row->due_ms <= execution->now_ms) {
-        /* The timeout has already passed. Use the next millisecond, because maintenance handles
-         * each due time only once. */
+        /* A regained task may be past its timeout already; it then times out in 1 ms. */
         row->due_ms = execution->now_ms + 1;
     }
 }

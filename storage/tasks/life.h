@@ -33,8 +33,7 @@ uint64_t life_ready_since_ms(const struct task_row *row);
 /* Change the priority, preserving the time that the task has already waited. Does not save @row. */
 void life_set_priority(struct task_row *row, uint64_t priority);
 
-/* Assign a new epoch, so the last holder can no longer resume or end the task. Does not save
- * @row. */
+/* Assign a new epoch, so the last holder can no longer resume or end the task. Does not save. */
 void life_end_epoch(const struct execution *execution, struct task_row *row);
 
 /* Create a task that blocks no other. Creates nothing if the id exists or the lane rejects it. */

@@ -1,7 +1,7 @@
 /* Schedules, which create tasks at recurring times.
  *
  * The leader computes the run times (raft/protocols/due_schedules.h), because time zone data may
- * differ between nodes. Until it has, a schedule is at time 0 in the index of due schedules. */
+ * differ between nodes. A schedule that still needs its next run time is indexed as due at 0. */
 #ifndef HOLDFAST_STORAGE_TASKS_SCHEDULE_H
 #define HOLDFAST_STORAGE_TASKS_SCHEDULE_H
 

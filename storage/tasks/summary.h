@@ -5,7 +5,8 @@
 
 #include "storage/tasks/waiting.h"
 
-#define SUMMARY_TASKS   10000u /* Read this many of the oldest queued and newest failed tasks. */
+/* A summary reads at most this many queued tasks (the oldest) and failed tasks (the newest). */
+#define SUMMARY_TASKS   10000u
 #define SUMMARY_TYPES   100u
 #define SUMMARY_MINUTES 20u
 
