@@ -33,8 +33,7 @@ static struct step_row ended_record(const struct execution *execution, enum step
                              .ended_at_ms = execution->now_ms};
 }
 
-/* Add a record and reset the attempt count, so attempts and backoff count from the last
- * progress. */
+/* Add a record and lower attempt to 1, so attempts and backoff count from the last progress. */
 static enum status add_progress(struct execution *execution, struct task_row *task,
                                 struct step_row *step)
 {
