@@ -128,8 +128,8 @@ static enum cli_exit run_retry(struct cli *cli)
     if (code != CLI_OK) {
         return code;
     }
-    /* Prefer a filtered request, whose max_revision skips tasks that fail again during the
-     * command. Filters need feature level 3, the first at which agents have "manual". */
+    /* Prefer a filtered request, whose max_revision skips tasks that fail again meanwhile.
+     * Filters need feature level 3, which is detected by the agent's "manual" member. */
     has_selections = json_object_get(agent, "manual") != NULL;
     json_decref(agent);
     return has_selections ? run_selection(cli, &retry) : repeat(cli, &retry, NULL);
