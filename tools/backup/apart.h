@@ -20,9 +20,9 @@ struct apart {
  * in LMDB or reads past the end of a mapped file, STATUS_IO after a read error in a mapped file,
  * and STATUS_BUSY if the child cannot be started.
  *
- * SIGINT, SIGTERM and SIGHUP are forwarded to the child. If a signal kills the child for any other
- * reason, this process dies of the same signal. The child never outlives this process. Call only
- * from the main thread. */
+ * SIGINT, SIGTERM and SIGHUP are forwarded to the child. If any signal, forwarded or not, kills the
+ * child, this process dies of the same signal, except for the crashes above. The child never
+ * outlives this process. Call only from the main thread. */
 MUST_USE enum status apart_run(struct apart *apart, struct error *error);
 
 #endif
