@@ -44,7 +44,8 @@ struct bench_connections {
     char why[ERROR_MAX_TEXT]; /* The last TLS handshake error; "" if there was none. */
     /* Private. */
     struct tls_trust *trust; /* NULL if no endpoint uses TLS. */
-    struct queue waiting;    /* Connections waiting for a handshake; uses the first one's timer. */
+    /* Connections waiting to start their TLS handshake. The first one's timer drains the queue. */
+    struct queue waiting;
     struct buffer plain;
     struct buffer wire;
     llhttp_settings_t settings;

@@ -357,7 +357,7 @@ static void count_turn(const struct client *client, uint64_t now_ns)
     if (run->options->prints_turns) {
         (void)printf("%" PRIu64 " %.3f\n", clock_wall_ms(),
                      (double)(now_ns - client->began_ns) / (double)NS_PER_MS);
-        (void)fflush(stdout); /* As for the final report, a write error cannot be reported. */
+        (void)fflush(stdout); /* A write error cannot be reported. */
     }
 }
 
