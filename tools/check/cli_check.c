@@ -85,8 +85,9 @@ static enum cli_exit read_through(const struct check *check, const struct addres
     return code;
 }
 
-/* Test whether @address is in the same cluster as report->first by reading the test session
- * there. Unlike comparing cluster ids, this needs no extra right and also tells clones apart. */
+/* Test whether @address is in the same cluster as report->first, by reading the session of
+ * @check through the latter. Unlike comparing cluster ids, this needs no extra right and detects
+ * clones. */
 static void compare_cluster(struct report *report, const struct check *check,
                             const struct address *address)
 {
