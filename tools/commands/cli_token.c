@@ -37,7 +37,7 @@ static void add_rights(const struct cli *cli, json_t *document)
     CHECK(json_object_set_new(document, "rights", cli_access_rights(cli)) == 0);
 }
 
-/* Print the new token, or with -o json @document including it. Releases @document. */
+/* Print the new token; with -o json, as a member of @document. Releases @document. */
 static void print_secret(struct cli *cli, const struct secret *secret, json_t *document)
 {
     if (cli->options->as_json) {
