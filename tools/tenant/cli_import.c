@@ -16,8 +16,8 @@ static enum cli_exit check_target(struct importer *importer, struct import_targe
                      &importer->mode);
 }
 
-/* Checks for importing an export of the namespace @ns under another name: fail if the file may
- * hold data of users since erased from @ns, and warn that its tasks and schedules would run
+/* Called when an export of the namespace @ns is imported under another name. Fails if the file
+ * may hold data of users since erased from @ns, and warns that its tasks and schedules run
  * twice. */
 static enum cli_exit check_copy(const struct importer *importer, const struct export_file *file,
                                 const char *ns)

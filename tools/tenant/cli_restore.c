@@ -17,7 +17,7 @@ static bool is_partial(const struct cli_options *options)
     return cli_given(options, CLI_SESSION) || cli_given(options, CLI_ITEMS);
 }
 
-/* Write cli->out now, because the command prints more directly as it runs and may still fail. */
+/* Flush cli->out now, because later output bypasses that buffer and the command may still fail. */
 static enum cli_exit flush_output(struct cli *cli)
 {
     const enum status status =

@@ -1,6 +1,6 @@
 /* Validates the rules of an export that span several lines: line order, duplicate names, the
- * limits on a session's events and a task's steps, and the end line. The cluster will not reject a
- * file that passes halfway through its import. Not thread-safe. */
+ * limits on a session's events and a task's steps, and the end line. This keeps the cluster from
+ * rejecting the file halfway through its import. Not thread-safe. */
 #ifndef HOLDFAST_TOOLS_EXPORT_CHECK_H
 #define HOLDFAST_TOOLS_EXPORT_CHECK_H
 

@@ -17,8 +17,8 @@ struct import_target {
  * leaves the "not found" message in cli->error. */
 enum cli_exit import_target_read(struct cli *cli, const char *ns, struct import_target *target);
 
-/* Fail unless @ns is missing or holds only the remains of a cancelled import. If @ns exists, the
- * error message ends with @advice. On success, *@mode is the import mode to use: "create" or
+/* Fail unless @ns is missing or holds only the remains of a cancelled import. The "already
+ * exists" error ends with @advice. On success, *@mode is the import mode to use: "create" or
  * "replace". */
 enum cli_exit import_target_check_new(struct cli *cli, const char *ns, const char *advice,
                                       const char **mode);

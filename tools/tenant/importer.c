@@ -15,8 +15,8 @@
 #define BATCH_BYTES (LIMIT_IMPORT_BYTES / 4)
 
 #define MS_NS 1000000ull
-/* Cap on the pause after a batch. A batch that took longer was waiting, as for an election,
- * rather than keeping the cluster busy. */
+/* Cap on the pause after a batch. A batch that took longer was waiting, for example for an
+ * election, rather than keeping the cluster busy. */
 #define LONGEST_REST_MS 100u
 
 /* The records to subtract from the totals if the cluster skips a line. Skipping a session also
