@@ -33,8 +33,7 @@ MUST_USE enum status scope_view_session(const struct request *request, enum righ
 void scope_remember_user(const struct request *request, struct buffer *user_id);
 
 /* True if @user_id (empty for full rights) may see @task, which refers to @session. False if the
- * task is another user's, or has no user and predates the session, whose id may have been
- * reused. */
+ * task is another user's, or has no user and predates the session (session ids can be reused). */
 bool scope_may_see_task(struct slice user_id, const struct session_row *session,
                         const struct task_row *task);
 
