@@ -133,7 +133,7 @@ enum status execute_agent_bulk(struct execution *execution, const struct operati
     return status;
 }
 
-/* Retry failed tasks without a filter or cursor. Unlike AGENT_BULK, available at level 2. */
+/* Retry failed tasks without a filter or cursor. Feature level 2 has this, but no AGENT_BULK. */
 enum status execute_agent_retry(struct execution *execution, const struct operation *operation,
                                 struct operation_result *result)
 {
