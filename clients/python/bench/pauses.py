@@ -1,4 +1,6 @@
-"""For "tools/bench-compare failover". See clients/typescript/bench/pauses/application.js.
+"""The Python application of "tools/bench-compare failover".
+
+See clients/typescript/bench/pauses/application.js.
 
 usage: pauses.py ENDPOINTS
 """
@@ -20,7 +22,7 @@ PATIENCE_S = 300
 
 
 def connect() -> AsyncHoldfast:
-    with patch("holdfast_client._cluster.pick", return_value=0):  # The first endpoint.
+    with patch("holdfast_client._cluster.pick", return_value=0):  # Start at the first endpoint.
         return AsyncHoldfast(sys.argv[1].split(","))
 
 
@@ -89,7 +91,7 @@ async def main() -> None:
         await progress_after(monotonic(), activities)
         pauses = (max(end - start for start, end in pairwise(times)) for times in activities)
         print(*(round(1000 * pause) for pause in pauses), flush=True)
-        os._exit(0)  # A worker that closes would wait for the endless answer.
+        os._exit(0)  # Closing the worker would wait for answer(), which never returns.
 
 
 if __name__ == "__main__":

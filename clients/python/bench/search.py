@@ -1,4 +1,4 @@
-"""Semantic search in LangGraph's store, on Holdfast and on PostgreSQL with pgvector.
+"""Benchmarks semantic search in LangGraph's store, on Holdfast and on PostgreSQL with pgvector.
 
 usage: search.py ENDPOINTS NODE_PIDS POSTGRES_URL POSTGRES_PID ROUNDS MEMORIES
 
@@ -24,7 +24,7 @@ from holdfast_client.langgraph import HoldfastStore
 DIMENSIONS = 1536
 TOPICS = 32  # Real embeddings vary in far fewer directions than they have dimensions.
 QUERIES = 20
-KINDS = 10  # The filter selects one.
+KINDS = 10  # A filtered search selects one of these kinds.
 BATCH = 200
 
 
@@ -41,10 +41,11 @@ def make_vectors(count: int) -> Any:
 
 
 def cpu_ms(pids: Sequence[int]) -> float:
-    """Of these processes and their children, also those that have ended."""
+    """The CPU time of these processes and their children, including those that have exited."""
     total = 0.0
     for pid in pids:
-        with suppress(FileNotFoundError, ProcessLookupError):  # Its parent now has its time.
+        # An exited child's CPU time is counted in its parent's.
+        with suppress(FileNotFoundError, ProcessLookupError):
             stat = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
             total += 10 * (int(stat[13]) + int(stat[14]))
             for task in Path(f"/proc/{pid}/task").iterdir():
@@ -54,7 +55,7 @@ def cpu_ms(pids: Sequence[int]) -> float:
 
 
 def fill(store: BaseStore, users: dict[str, range]) -> None:
-    """A memory's text is the number of its vector."""
+    """Stores the memories. Each memory's text is the index of its vector."""
     puts = [
         PutOp(("users", user), str(i), {"text": str(i), "kind": i % KINDS, "more": "x" * 150})
         for user, numbers in users.items()
@@ -65,7 +66,7 @@ def fill(store: BaseStore, users: dict[str, range]) -> None:
 
 
 def fill_postgres(store: PostgresStore, users: dict[str, range]) -> None:
-    """The same index as `setup` creates, but built afterwards, which is much faster."""
+    """Fills the store, and builds `setup()`'s index afterwards, which is much faster."""
     connection: Any = store.conn
     store.setup()
     [index] = connection.execute("SELECT * FROM pg_indexes WHERE indexdef LIKE '%USING hnsw%'")
@@ -83,7 +84,7 @@ def fill_postgres(store: PostgresStore, users: dict[str, range]) -> None:
 def measure(
     store: BaseStore, pids: list[int], vectors: Any, user: str, numbers: range, is_filtered: bool
 ) -> tuple[float, float, float]:
-    """The servers' CPU time, the latency, and the recall."""
+    """Returns the servers' CPU ms per query, the median latency in ms, and the recall."""
     candidates = np.array([i for i in numbers if not is_filtered or i % KINDS == 0])
     results, latencies, before = [], [], cpu_ms(pids)
     for query in range(QUERIES):

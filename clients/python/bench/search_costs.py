@@ -1,4 +1,4 @@
-"""What a scan costs a node, and what it does to other requests.
+"""Measures a node's CPU and memory cost for a vector search, and its effect on other requests.
 
 usage: search_costs.py ADDRESS NODE_PID HOLDFAST_BENCH ROUNDS ITEMS SECONDS
 
