@@ -1,4 +1,4 @@
-"""Writes each folder _sync/ from the _async/ beside it. With --check, fails if one is stale."""
+"""Generates each _sync/ folder from its sibling _async/. With --check, fails if one is stale."""
 
 import re
 import subprocess
