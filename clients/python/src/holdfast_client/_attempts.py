@@ -1,4 +1,4 @@
-"""Decides about the attempts of a call or a stream: where, for how long, and whether again."""
+"""The retry policy of calls and streams: each attempt's endpoint, timeout and backoff."""
 
 import json
 import math
@@ -33,11 +33,11 @@ LONGEST_LIMIT_MS = 16_000
 # Buffers and proxies hide an upload's progress, so a body gets the time that a slow link needs.
 FIRST_MS_PER_KIB = 8
 MOST_MS_PER_KIB = 1024
-# A node reads so much of a body that it refuses. Then it disconnects, and its 413 may be lost.
+# A node drains at most this much of a rejected body. It then disconnects, so its 413 may be lost.
 LONGEST_BODY = 16 << 20
 # Cloudflare uses the statuses from 520 instead of 502 and 504.
 RETRIED = (408, 429, 502, 503, 504, *range(520, 528), 530)
-# Queued calls whose deadlines are this close gain nothing by giving way to each other.
+# A queued call gives up in favor of a later call only if their deadlines differ by more than this.
 BATCH_MS = 1000
 # A call without a deadline raises no error during an outage, so it warns after failing this long.
 FIRST_WARNING_MS = 5000
@@ -47,9 +47,9 @@ NEXT_WARNING_MS = 60_000
 @dataclass(frozen=True)
 class Failure:
     reason: str
-    """For people: what has happened at which endpoint."""
+    """A human-readable description of the failure and its endpoint."""
     problem: Mapping[str, Any] = field(default_factory=dict)
-    """Empty if there was no response."""
+    """The error response's status and fields. Empty if there was no response."""
     retry_after_ms: float | None = None
     cause: BaseException | None = None
     is_timeout: bool = False
@@ -57,7 +57,7 @@ class Failure:
 
 
 def _parse_problem(status: int, headers: Mapping[str, str], body: bytes) -> dict[str, Any]:
-    """Balancers answer with pages of their own, so the body may be anything."""
+    """Parses an error response. The body may be anything, such as a load balancer's page."""
     try:
         problem = json.loads(body)
         return {**problem, "status": status, "type": problem["type"].rpartition("/")[2]}
@@ -67,7 +67,7 @@ def _parse_problem(status: int, headers: Mapping[str, str], body: bytes) -> dict
 
 
 def _is_uncertain(status: int, headers: Mapping[str, str], body: bytes) -> bool:
-    """A proxy can send any 5xx, or a timeout, after it has forwarded the request."""
+    """Whether a write may have been executed: proxies can send 408 or 5xx after forwarding it."""
     if status in (408, 503, 507):
         return not ("holdfast-problem" in headers or re.search(rb'"type":\s*"/problems/', body))
     return status >= 499
@@ -80,7 +80,7 @@ def parse_retry_after(text: str) -> float | None:
             return 1000 * int(text)
         date = parsedate_tz(text)
         return None if date is None else 1000 * (mktime_tz(date) - time.time())
-    except (ValueError, OverflowError):  # Such as a year above 9999.
+    except (ValueError, OverflowError):  # For example, a year above 9999.
         return None
 
 
@@ -96,7 +96,8 @@ class Attempts:
         self._most_patience_ms = math.inf if affinity is None else affinity.most_patience_ms
         self._index = self._first_index()
         self._is_timed = True
-        self._expected_at = 0.0  # When the attempt's wait and its allowance for an upload end.
+        # The attempt's start, plus its long-poll wait and upload allowance.
+        self._expected_at = 0.0
         self._response_ms = 0.0
         self._limit_ms = FIRST_LIMIT_MS
         self._ms_per_kib = FIRST_MS_PER_KIB
@@ -105,7 +106,7 @@ class Attempts:
         self._untrusted: set[int] = set()
         self._token = "usual"
         self.prepared: list[str | Failure | None] = []
-        """The result of the next `authorize()`, if it is known."""
+        """The result for the next `authorize()`, if `prepare_token()` has fetched it."""
 
     def _first_index(self) -> int:
         index = None if self._affinity is None else self._affinity.index
@@ -119,7 +120,7 @@ class Attempts:
         return self.cluster.endpoints[self._index]
 
     def begin(self, request: Request, wait_ms: float = 0, deadline: float = math.inf) -> TimeLimits:
-        """Starts to measure an attempt, and returns its limits."""
+        """Starts timing an attempt, and returns its time limits."""
         upload_ms: float = len(request.body or b"") // 1024 * self._ms_per_kib
         if len(self.cluster.endpoints) > 1 and self._ms_per_kib == FIRST_MS_PER_KIB:
             upload_ms = min(upload_ms, (deadline - now()) / 2)  # Leaves time for another node.
@@ -196,7 +197,10 @@ class Attempts:
         return False
 
     def move_on(self, failure: Failure | None) -> float:
-        """Returns when the next attempt begins: after a pause if all were tried, or after 429."""
+        """Moves to the next endpoint, and returns the time at which to try it.
+
+        There is a pause only after every endpoint has failed, or after a 429.
+        """
         count = len(self.cluster.endpoints)
         if self.cluster.current == self._index:
             self.cluster.current = (self._index + 1) % count
@@ -247,7 +251,7 @@ def _decode(content_type: str, body: bytes) -> Any:
 
 
 class Call(Attempts):
-    """Attempts with a deadline."""
+    """The state of one API call: its attempts and its deadline."""
 
     def __init__(self, scope: Scope, operation: Operation, options: Options) -> None:
         key = (given(options, "idempotency_key") or new_id()) if operation.kind == "write" else None
@@ -260,7 +264,7 @@ class Call(Attempts):
         self._options = options
         self._deadline_ms: float = given(options, "deadline_ms", scope.cluster.deadline_ms)
         self.end = now() + self._deadline_ms + (operation.extension_ms or operation.wait_ms)
-        # If the node is frozen, there must be time left for another.
+        # If the node is frozen, half of the deadline must remain for trying another node.
         self._most_patience_ms = min(self._most_patience_ms, self._deadline_ms / 2)
         self._last_failure: Failure | None = None
         self._warn_at: float | None = None
@@ -330,13 +334,13 @@ class Call(Attempts):
         return self.error_of(failure, OutcomeUnknown if self.may_be_executed else Unavailable, lead)
 
     def give_up_queued(self) -> HoldfastError:
-        """The deadline has passed in the queue, which says nothing about the endpoint."""
+        """Returns the error for a deadline that passed in the client's queue, not at a node."""
         queued = Failure("it was still queued behind this client's other requests")
         lead = f"no success within {self._deadline_ms:.0f} ms"
         return self._give_up(self._last_failure or queued, lead)
 
     def note_turn(self, last_end: float) -> None:
-        """Raises the call's error if its turn has come too late to send it.
+        """Raises the call's error if the call got its slot too late to be worth sending.
 
         `last_end` is the deadline of the last call in the queue.
         """
@@ -350,10 +354,10 @@ class Call(Attempts):
             )
             raise self._give_up(replace(last, reason=reason) if last else Failure(reason), "")
         if self._failures == 0:
-            self._index = self._first_index()  # It may have changed meanwhile.
+            self._index = self._first_index()  # The preferred endpoint may have changed.
 
     def plan_retry(self, failure: Failure) -> float:
-        """Returns when the next attempt begins, or raises the error of the call."""
+        """Returns the start time of the next attempt, or raises the call's final error."""
         if self.should_refresh_token(failure):
             return now()
         if failure.problem and failure.problem["status"] not in RETRIED:

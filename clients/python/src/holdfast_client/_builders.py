@@ -1,4 +1,4 @@
-"""Checks arguments, and builds operations. `more` are the options of the way they are sent."""
+"""Validates arguments and builds operations. `more` has the extra options that a caller allows."""
 
 import re
 from collections.abc import Mapping, Sequence
@@ -72,7 +72,7 @@ ITEM: Shape = {**EXPIRY, "user_id": check.label}
 
 
 def pick(options: Options, shape: Shape) -> dict[str, Any]:
-    """The members of the shape that are set. None stays, as null."""
+    """Returns the options that belong to `shape` and are not UNSET. None is kept, as JSON null."""
     return {name: value for name, value in options.items() if name in shape and value is not UNSET}
 
 
@@ -89,7 +89,7 @@ def schedule_path(id: str) -> str:
 
 def item_path(key: str) -> str:
     check.key(key, "key")
-    # Proxies merge repeated slashes, which would give another key.
+    # Escape repeated slashes: proxies would merge them, and so change the key.
     return re.sub("(?<=/)/", "%2F", f"items/{quote(key)}")
 
 
@@ -213,7 +213,7 @@ REPEATABLE = (
 
 
 def request(method: str, path: str, options: Options, base: str, fence: str | None) -> Operation:
-    """Any request. `base` is the path of the client's namespace; the fence applies only there."""
+    """Builds an arbitrary request. `fence` applies only under `base`, the namespace's path."""
     check.one_of("GET", "HEAD", "PUT", "POST", "PATCH", "DELETE")(method, "method")
     check.matching(
         r'(?![^?]*?(^|/)(\.|%2[eE]){1,2}([/?]|\Z))[!"$-\[\]-~]+',

@@ -7,7 +7,7 @@ from itertools import pairwise
 from typing import Any
 
 MOST_CAUSES = 8
-"""The length of a chain. It includes the error itself, but no exception groups."""
+"""The maximum length of a chain of causes, counting the error itself but no exception groups."""
 UNKNOWN_HOST = "ENOTFOUND"
 
 CLOSED = "the other side closed the connection"
@@ -57,7 +57,7 @@ Chain = list[BaseException]
 
 
 def _cause_of(error: BaseException) -> BaseException | None:
-    """Ignores `__context__`, which also links a bug to the error that was being handled.
+    """Returns the cause. Ignores `__context__`, which also links a bug in an `except` block.
 
     httpcore, Requests and urllib set no `__cause__`, but pass the cause as an argument.
     """
@@ -66,7 +66,7 @@ def _cause_of(error: BaseException) -> BaseException | None:
 
 
 def chains_of(error: BaseException) -> Iterator[Chain]:
-    """Yields the error followed by its causes. Each member of a group continues its own chain."""
+    """Yields lists of the error and its causes, with one list for each member of a group."""
     seen = {id(error)}
 
     def extend(chain: Chain) -> Iterator[Chain]:
@@ -89,7 +89,7 @@ def class_names_of(error: BaseException) -> list[str]:
 
 
 def attribute_of(source: object, name: str) -> Any:
-    """None if it is missing. A property that raises must not hide the error that is examined."""
+    """Returns None if the attribute is missing or raises, so as not to mask the original error."""
     try:
         return getattr(source, name)
     except Exception:
@@ -105,7 +105,7 @@ def status_of(error: BaseException) -> int | None:
 
 
 def connection_failure_of(error: BaseException) -> tuple[str, str] | None:
-    """The code and the description, if this error itself reports a failed connection."""
+    """Returns a code and a description if `error` itself is a connection error; else None."""
     if isinstance(error, socket.gaierror):
         if error.errno == socket.EAI_AGAIN:
             return "EAI_AGAIN", "the name server did not respond"
@@ -114,14 +114,14 @@ def connection_failure_of(error: BaseException) -> tuple[str, str] | None:
         return errno.errorcode[error.errno], BY_ERRNO[error.errno]
     names = class_names_of(error)
     for name, base in pairwise(names):
-        # The base class tells HTTPX's ReadError from those of tarfile and shutil.
+        # The base class distinguishes HTTPX's ReadError from those of tarfile and shutil.
         if description := BY_CLASS.get(name) or BY_CLASS.get(f"{base}.{name}"):
             return name, description
     return None
 
 
 def explained(error: BaseException) -> str:
-    """The error's message. A library's vague message is followed by the connection's failure."""
+    """Returns the error's message. If it is vague, appends the underlying connection error."""
     message = str(error)
     if message in VAGUE_MESSAGES:
         for chain in chains_of(error):

@@ -65,7 +65,7 @@ def list_of(inner: Rule, most: float = math.inf, least: int = 1) -> Rule:
 
 
 def fields(shape: Shape, required: Collection[str] = ()) -> Rule:
-    """A dict with no other members than those of the shape. The name "" is for keywords."""
+    """A rule for a dict whose keys must be in `shape`. Keyword arguments pass "" as the name."""
 
     def check(value: Any, name: str) -> None:
         if not isinstance(value, Mapping):
@@ -85,7 +85,7 @@ def fields(shape: Shape, required: Collection[str] = ()) -> Rule:
 
 
 def _find_loss(value: Any, depth: int) -> tuple[str, str] | None:
-    """Where a value has something that JSON would lose or refuse, and what that is."""
+    """Returns the path and a description of the first part that JSON cannot represent, or None."""
     if value is None or isinstance(value, str | int):
         return None
     if isinstance(value, float):

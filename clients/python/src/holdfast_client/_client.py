@@ -1,4 +1,4 @@
-"""The two clients, and what their handlers get."""
+"""The blocking and asyncio clients, and the task objects that are passed to handlers."""
 
 import inspect
 import threading
@@ -36,7 +36,7 @@ class WorkerOptions(TypedDict, total=False):
     concurrency: int
     """How many handlers run at a time: 1 (the default) to 10 000."""
     prefetch: int
-    """How many more tasks are taken ahead, and wait for a handler: 0 (the default) to 10 000."""
+    """How many extra tasks are fetched to wait for a free handler: 0 (the default) to 10 000."""
     ttl_ms: int
     """The lease: how long after its last poll the worker counts as lost; 15 000 by default."""
     grace_ms: float
@@ -48,7 +48,7 @@ class WorkerOptions(TypedDict, total=False):
     address: str | None
     metadata: dict[str, str] | None
     describe_error: DescribeError | None
-    """What is stored of an exception. By default its class and text, which followers see."""
+    """Converts an exception to the stored error, which followers see. Default: class and text."""
 
 
 WORKER: check.Shape = {
@@ -78,7 +78,10 @@ class _Base:
         around_request: RequestHook | None = None,
         around_handler: HandlerHook | None = None,
     ) -> None:
-        """Sends nothing. What is None comes from HOLDFAST_ENDPOINTS, _NAMESPACE, _TOKEN or _CA."""
+        """Sends no request.
+
+        Options that are None are read from HOLDFAST_ENDPOINTS, _NAMESPACE, _TOKEN or _CA.
+        """
         self._scope = Scope(
             Cluster(
                 endpoints,
@@ -171,7 +174,8 @@ class _RunningTask(TaskRow):
     _run: Run = field(repr=False)
 
     def __post_init__(self) -> None:
-        object.__delattr__(self, "children")  # The row's count would hide the method.
+        # Remove the row's `children` count, which would shadow the method.
+        object.__delattr__(self, "children")
 
     @classmethod
     def _of(cls, run: Run) -> Self:
@@ -181,7 +185,7 @@ class _RunningTask(TaskRow):
 
     @property
     def effects(self) -> Operations:
-        """Operations that are executed together with the end of the task, or not at all."""
+        """Operations that commit atomically with the task's completion."""
         return self._run.effects
 
     @property
@@ -194,7 +198,7 @@ class _RunningTask(TaskRow):
         return self._run.stop_reason
 
     def discard_effect(self, index: int) -> None:
-        """Takes back one of the effects, by the index that its method has returned."""
+        """Removes an effect. `index` is the value that the effect's method returned."""
         self._run.effects._discard(index)
 
     def draft(self, *, session_epoch: int | None = None) -> DraftWriter:
@@ -203,11 +207,11 @@ class _RunningTask(TaskRow):
 
 
 class Task(_RunningTask):
-    """What a `def` handler gets: the task's row, and the means to work on it."""
+    """The argument of a `def` handler: the task's row, with methods for working on the task."""
 
     @property
     def client(self) -> Holdfast:
-        """Its writes raise Fenced once this attempt is over."""
+        """A client whose writes raise Fenced once this attempt is over."""
         return Holdfast._of(self._run.scope)
 
     def save_progress(self, progress: Any) -> None:
@@ -247,11 +251,11 @@ class Task(_RunningTask):
 
 
 class AsyncTask(_RunningTask):
-    """What an `async def` handler gets: the task's row, and the means to work on it."""
+    """The argument of an `async def` handler: the task's row, with methods for working on it."""
 
     @property
     def client(self) -> AsyncHoldfast:
-        """Its writes raise Fenced once this attempt is over."""
+        """A client whose writes raise Fenced once this attempt is over."""
         return AsyncHoldfast._of(self._run.scope)
 
     async def save_progress(self, progress: Any) -> None:
@@ -270,7 +274,7 @@ class AsyncTask(_RunningTask):
     ) -> Any:
         """Calls `work` and stores its value as JSON. Later runs return the stored value.
 
-        An awaitable value is awaited. Once `work` has begun, only the task's stop cancels it.
+        An awaitable value is awaited. Once `work` has begun, only stopping the task cancels it.
         The options are the step's retry policy. Each defaults to the task's setting.
         """
         retries = Retries(max_attempts, backoff_ms, max_backoff_ms)

@@ -1,4 +1,4 @@
-"""What all calls of one client share."""
+"""The settings and state that all calls of one client share."""
 
 import functools
 import ssl
@@ -56,10 +56,10 @@ class Cluster:
         """The index of the endpoint at which calls begin."""
         self.response_times = ResponseTimes()
         self.revision = 0
-        """The highest that a response has shown."""
+        """The highest revision seen in any response."""
         self.has_warned_of_headers = False
         self.draft_senders: dict[int, DraftSender] = {}
-        """By process: a fork copies no thread."""
+        """By pid, because threads do not survive a fork."""
 
         for endpoint in self.endpoints:
             if (
@@ -83,16 +83,16 @@ class Cluster:
 
 @dataclass(frozen=True)
 class Scope:
-    """A client's access to the cluster. That of a handler fences its writes."""
+    """The context of a call: its cluster and, for a handler's client, the fence for its writes."""
 
     cluster: Cluster
     fence: str | None = None
-    """The value of Task-Epoch."""
+    """The value of the Task-Epoch header."""
     caller: Caller | None = None
-    """Whose token the background thread asks for."""
+    """The context in which the background thread calls the token function."""
 
     def for_background(self) -> "Scope":
-        """Background work that uses the result gets the token of the current context."""
+        """Returns a scope whose background calls get their token from the current context."""
         return replace(self, caller=Caller()) if self.cluster.has_token_function else self
 
     def unfenced(self) -> "Scope":

@@ -25,7 +25,7 @@ class Lock:
     token: int
     """The fencing token: each later holder has a higher one."""
     lost: Event = field(default_factory=Event)
-    """Set when the lock may be lost. That can be late: only `tx.check(lock)` is a guarantee."""
+    """Set when the lock may be lost, possibly late. Only `tx.check(lock)` is a guarantee."""
 
 
 class _Group:
@@ -144,7 +144,7 @@ class TaskOperations(_Group):
 class Operations:
     """Each method returns the index of its operation in the results.
 
-    With `or_skip=True`, an operation whose conditions do not hold is left out.
+    With `or_skip=True`, an operation whose conditions do not hold is skipped.
     """
 
     def __init__(self) -> None:
@@ -163,7 +163,7 @@ class Operations:
         return self.items.check(lock.key, if_match=lock.token)
 
     def _has_raised(self, error: BaseException) -> bool:
-        """True if the error is the rejection of one of these operations, or a group with one."""
+        """True if `error`, or a member of its group, reports an invalid operation added here."""
         if isinstance(error, BaseExceptionGroup):
             return any(map(self._has_raised, error.exceptions))
         return isinstance(error, InvalidArgument) and error in self._rejections
@@ -189,7 +189,7 @@ class Operations:
             self._steps[index] = None
 
     def _discard_all(self) -> bool:
-        """True if there were some."""
+        """Discards all operations. Returns True if there were any."""
         with self._mutex:
             had_some = any(self._steps)
             self._steps = [None] * len(self._steps)

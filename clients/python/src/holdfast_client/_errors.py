@@ -22,11 +22,11 @@ class InvalidArgument(ValueError):
 
 
 class StepMisuse(InvalidArgument):
-    """Fails a task without a retry. Its name is the error type that both clients store."""
+    """Fails a task without a retry. The TypeScript client stores the same error type."""
 
 
 class HoldfastError(Exception):
-    """A call has failed. The fields of the node's problem are attributes too, such as `epoch`."""
+    """A call has failed. The error response's fields, such as `epoch`, are attributes too."""
 
     def __init__(
         self,
@@ -44,9 +44,9 @@ class HoldfastError(Exception):
         self.problem = dict(problem or {})
         self.status: int | None = self.problem.get("status")
         self.type: str | None = self.problem.get("type")
-        """The name of the problem, such as `sequence-conflict`. None if no node has sent one."""
+        """The error type, such as `sequence-conflict`. None if no node has sent one."""
         self.may_be_executed = may_be_executed
-        """An attempt of this write may have been executed, or may still be."""
+        """True if an attempt of this write may have been executed, or may still be."""
         self.idempotency_key = idempotency_key
 
     def __getattr__(self, name: str) -> Any:
@@ -57,23 +57,23 @@ class HoldfastError(Exception):
 
 
 class NotFound(HoldfastError):
-    """404 or 410."""
+    """HTTP status 404 or 410."""
 
 
 class Conflict(HoldfastError):
-    """409."""
+    """HTTP status 409."""
 
 
 class Fenced(Conflict):
-    """409 `fenced`: the task has ended, or somebody else has it or the session."""
+    """409 `fenced`: the task has ended, or another process has taken over the task or session."""
 
 
 class PreconditionFailed(HoldfastError):
-    """412."""
+    """HTTP status 412."""
 
 
 class Unavailable(HoldfastError):
-    """No node has served the call. A write was not executed."""
+    """No node has served the call. If it was a write, it was not executed."""
 
 
 class OutcomeUnknown(HoldfastError):
@@ -97,17 +97,17 @@ NO_ROUTE = re.compile(
 
 
 def is_unrouted(problem: Mapping[str, Any]) -> bool:
-    """The request reached a node, but no resource: the endpoint has a wrong path or port."""
+    """True for a 404 that matched no API route: the endpoint has a wrong path or port."""
     return problem.get("status") == 404 and NO_ROUTE.match(str(problem.get("detail"))) is not None
 
 
 def is_absence(error: BaseException) -> bool:
-    """A node has said that the resource does not exist, in a namespace that does."""
+    """True if a node reported that the namespace exists, but the resource does not."""
     if not isinstance(error, NotFound) or is_unrouted(error.problem):
         return False
     return error.type not in (None, "namespace-not-found")
 
 
 def is_refusal(error: HoldfastError) -> bool:
-    """A 4xx that trying again cannot help."""
+    """True for a 4xx error that a retry cannot fix."""
     return 400 <= (error.status or 0) < 500 and error.status not in (408, 429)

@@ -1,4 +1,4 @@
-"""The grammar of text/event-stream, and the state that a session's frames build."""
+"""Parses text/event-stream, and builds a session's snapshot from its frames."""
 
 import json
 import re
@@ -14,18 +14,18 @@ CHANGE_FRAMES = {"message": Changes, "mark": Mark, "reset": Reset}
 
 
 class FrameParser:
-    """Takes the bytes of one response in any pieces. A frame counts when its empty line comes."""
+    """Parses one response from arbitrary chunks. A frame is complete at its blank line."""
 
     def __init__(self, kinds: Mapping[str, type], last_id: str | None) -> None:
         self.last_id = last_id
-        self.heartbeat_ms: int | None = None  # The node has announced this interval.
+        self.heartbeat_ms: int | None = None  # The interval that the node has announced.
         self._kinds = kinds
         self._line: list[bytes] = []
         self._ended_with_return = False
         self._fields: dict[bytes, list[bytes]] = {}
 
     def push(self, piece: bytes) -> list[Any]:
-        """Raises ValueError for a damaged frame, and then keeps the id from before the piece."""
+        """Returns the completed frames. A malformed one raises ValueError, and keeps `last_id`."""
         start = 1 if self._ended_with_return and piece.startswith(b"\n") else 0
         self._ended_with_return = piece.endswith(b"\r")
         *lines, rest = re.split(rb"\r\n|\r|\n", piece[start:])
@@ -63,13 +63,13 @@ class FrameParser:
 class Snapshot:
     events: tuple[Event, ...] = ()
     drafts: Mapping[str, tuple[Any, ...]] = field(default_factory=dict)
-    """The parts of events that are still being written, by id. They may never come."""
+    """The parts of unfinished events, by draft id. Such an event may never be appended."""
     tasks: Mapping[str, TaskChange] = field(default_factory=dict)
-    """The newest task, all unfinished ones, and those that have changed since, by id."""
+    """By id: the newest task, all unfinished tasks, and any that changed while connected."""
     connected: bool = False
 
     def after(self, frames: Iterable[SessionFrame]) -> "Snapshot":
-        events: list[Event] | None = None  # Copied only if they change.
+        events: list[Event] | None = None  # The events are copied only if they change.
         drafts, tasks = dict(self.drafts), dict(self.tasks)
         for frame in frames:
             if isinstance(frame, Open):

@@ -1,4 +1,4 @@
-"""Where handlers run: in threads, or in the application's event loop."""
+"""Runs handlers, either in a thread pool or in the application's event loop."""
 
 import asyncio
 import contextvars
@@ -53,7 +53,7 @@ class ThreadHandlers:
     def _serve(self) -> None:
         while self._queued.acquire() and (work := self._work.popleft()) is not None:
             work()
-            del work  # An idle thread keeps no payload.
+            del work  # An idle thread must not keep the task's payload alive.
 
     def _call(self, run: Run) -> Outcome:
         try:
@@ -85,16 +85,16 @@ class LoopHandlers:
                 on_return(run, Outcome(error=Release()))
 
     def after_launches(self, callback: Callable[[], None]) -> None:
-        """Calls the function when all launched handlers have returned, or wait for something."""
+        """Calls `callback` once every launched handler has returned or is suspended."""
         loop = self._loop
         try:
-            # One turn of the loop creates their tasks, one runs them, and one reports the outcomes.
+            # Three loop iterations: to create the tasks, to run them, and to report the outcomes.
             loop.call_soon_threadsafe(loop.call_soon, loop.call_soon, callback)
         except RuntimeError:  # The application has closed its loop.
             callback()
 
     def close(self) -> None:
-        """The application's loop ends what is left."""
+        """Does nothing: the application's loop cancels the remaining handlers."""
 
     async def _call(self, run: Run, on_return: OnReturn) -> None:
         task = asyncio.current_task()
@@ -103,10 +103,10 @@ class LoopHandlers:
         try:
             if run.stop_reason is not None:
                 raise Release
-            # A step that the handler has just passed to create_task() begins first.
+            # Deferred, so that a step that the handler just passed to create_task() starts first.
             self._loop.call_soon(on_return, run, Outcome(await self._handler(run)))
         except asyncio.CancelledError as error:
-            # A loop that ends cancels all its tasks. That is no fault of this one.
+            # A loop that shuts down cancels all its tasks. That must not count as a failure.
             on_return(run, Outcome(error=Release() if self.is_closing else error))
         except KeyboardInterrupt:
             on_return(run, Outcome(error=Release()))

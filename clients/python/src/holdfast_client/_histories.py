@@ -1,4 +1,4 @@
-"""Reads pages of events.
+"""Reads pages of session events, and batches concurrent reads.
 
 A request costs the client far more than a short page does, and a burst of tasks begins with a
 burst of such reads. So when an event loop has several in flight, further ones share a transaction
@@ -24,12 +24,12 @@ from ._time import UPGRADE_CHECK_MS, now
 MOST_UNSHARED = 4
 BATCH_READS = 32
 
-# The reads of one request, by the future of their result. None says that a read must be sent alone.
+# The reads of one batch, keyed by their result futures. A result of None means: resend it alone.
 Batch = dict[asyncio.Future[Any], Operation]
 
 
 class Histories:
-    """A thread waits for its own request, so blocking calls share none."""
+    """The blocking version never batches reads, because each thread waits for its own request."""
 
     @staticmethod
     def read(scope: Scope, operation: Operation, options: Options) -> Any:
@@ -37,7 +37,7 @@ class Histories:
 
 
 class AsyncHistories:
-    """One for each client and event loop."""
+    """Batches reads of events. There is one instance for each client and event loop."""
 
     def __init__(self) -> None:
         self._open: Batch | None = None
@@ -46,7 +46,7 @@ class AsyncHistories:
 
     @classmethod
     async def read(cls, scope: Scope, operation: Operation, options: Options) -> Any:
-        """The body of the response."""
+        """Reads one page, and returns the response body."""
         self = _readers.setdefault(await scope.cluster.async_pools.get(), cls())
         self._in_flight += 1
         try:
@@ -54,13 +54,13 @@ class AsyncHistories:
                 match await self._join(scope.cluster, operation):
                     case {"status": 200, "body": body}:
                         return body
-            # This also finds the error of a read that has failed in a transaction.
+            # A read that failed in a batch is also resent here, to get its own error.
             return (await acall(scope, operation, options)).body
         finally:
             self._in_flight -= 1
 
     def _may_share(self, cluster: Cluster, options: Options) -> bool:
-        """A token function or a hook may depend on the caller."""
+        """Whether a read may be batched. A token function or a hook may depend on the caller."""
         if cluster.has_token_function or cluster.around_request is not None:
             return False
         has_options = any(given(options, name) is not None for name in check.READ)
@@ -76,7 +76,7 @@ class AsyncHistories:
         return result
 
     async def _send(self, cluster: Cluster, batch: Batch) -> None:
-        """The loop starts this after the tasks that are ready now."""
+        """Sends the batch. This runs after the tasks that are ready now, so they can still join."""
         if self._open is batch:
             self._open = None
         if len(batch) == 1:
@@ -89,15 +89,16 @@ class AsyncHistories:
             body = None
         match body:
             case {"results": list(results)} if len(results) == len(batch):
-                # Here and not in _end(), because each turn of a busy loop delays the first token.
+                # Resolve here, not in _end(): each iteration of a busy loop delays the first token.
                 for future, result in zip(batch, results, strict=True):
                     if not future.done():
                         future.set_result(result)
-            case _:  # The pages are too large together, one is refused, or a proxy forbids this.
+            # The pages are too large together, a read was rejected, or a proxy blocks transactions.
+            case _:
                 self._batches_from = now() + UPGRADE_CHECK_MS
 
     def _end(self, batch: Batch, sending: asyncio.Task[None]) -> None:
-        if self._open is batch:  # It was cancelled before it began.
+        if self._open is batch:  # _send() was cancelled before it began.
             self._open = None
         error = None if sending.cancelled() else sending.exception()
         for future in (each for each in batch if not each.done()):

@@ -1,4 +1,4 @@
-"""Runs calls and handlers inside the application's context managers, as for tracing."""
+"""Runs calls and handlers inside the application's context managers, for example for tracing."""
 
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
@@ -13,22 +13,22 @@ Hook = Callable[[Any], AbstractContextManager[object]]
 
 @dataclass
 class RequestInfo:
-    """What `around_request` gets: one call, with all of its attempts."""
+    """The argument of `around_request`. It describes one call, including all its attempts."""
 
     method: str
     path: str
-    """Without the query."""
+    """The path, without the query string."""
     background: bool
-    """The client sends the request on its own: for a worker, a draft, or the renewal of a lock."""
+    """True if the client makes the call by itself: for a worker, a draft or a lock renewal."""
     headers: dict[str, str] = field(default_factory=dict)
-    """What the hook adds here is sent with every attempt."""
+    """Headers that the hook adds here are sent with every attempt."""
     status: int | None = None
     """Set when the call has succeeded. Otherwise, the error has the status."""
 
 
 @contextmanager
 def _around(manager: object, name: str) -> Iterator[None]:
-    """The manager sees the block's exception, but cannot suppress it: there would be no result."""
+    """Enters `manager`, but does not let it suppress an exception: there would be no result."""
     if not isinstance(manager, AbstractContextManager):
         raise InvalidArgument(name, "must return a plain context manager: use @contextmanager")
     manager.__enter__()
@@ -49,7 +49,7 @@ def _around_call(hook: Hook, request: RequestInfo) -> Iterator[None]:
 
 @contextmanager
 def _around_background_call(hook: Hook, request: RequestInfo) -> Iterator[None]:
-    """No caller could catch the hook's exception, and it must not cost a lease or a result."""
+    """Only logs a hook's exception: no caller could catch it, and a lease or result is at stake."""
     has_begun, failure = False, None
     try:
         with _around_call(hook, request):

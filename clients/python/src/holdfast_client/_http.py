@@ -1,4 +1,4 @@
-"""What the two forms of I/O have in common."""
+"""HTTP code that the blocking and the asyncio transports share."""
 
 import math
 import ssl
@@ -12,7 +12,7 @@ from ._version import __version__
 
 USER_AGENT = f"holdfast-client-python/{__version__}"
 PIECE_BYTES = 1 << 16
-# Further calls of the same queue wait for their turn. Streams and polls are not limited.
+# Calls in flight per queue. Further calls wait for a slot. Streams and polls are not limited.
 MOST_CALLS = 100
 FAILURES = (OSError,)  # Includes timeouts and TLS errors.
 
@@ -23,27 +23,27 @@ class ProtocolError(ConnectionError):
 
 @dataclass(frozen=True)
 class TimeLimits:
-    """An exchange times out after a silence, or at the deadline of its call."""
+    """A request times out after `silence_ms` without progress, or at its call's deadline."""
 
     silence_ms: float
     response_ms: float = 0
-    """Extra time from the last byte sent to the head of the response."""
+    """Extra time allowed between the last byte sent and the response headers."""
     deadline: float = math.inf
     patience_ms: Callable[[], float] = lambda: 0
-    """Returns how long a slow cluster is worth waiting for. It replaces a shorter `silence_ms`."""
+    """Returns how long to wait for a slow cluster. Overrides `silence_ms` if it is longer."""
 
     def _end_after(self, began: float) -> float:
         return min(began + max(self.silence_ms, self.patience_ms()), self.deadline)
 
     def next_end(self) -> float:
-        """For a connection, or the next piece of the response's body."""
+        """The time by which a connection must be open, or the next piece of the body arrive."""
         return self._end_after(now())
 
     def end_after_sending(self) -> float:
         return self._end_after(now() + self.response_ms)
 
     def ends_of_wait(self) -> Iterator[float]:
-        """Yields `end_after_sending()`, and then a later time whenever the patience has risen."""
+        """Yields `end_after_sending()`, then a later time whenever `patience_ms()` has risen."""
         began, end = now() + self.response_ms, -math.inf
         while (later := self._end_after(began)) > end:
             yield (end := later)
@@ -56,7 +56,7 @@ class Request:
     headers: Mapping[str, str] = field(repr=False)
     body: bytes | None = None
     is_reserved: bool = False
-    """It keeps a lock or a lease, so it uses connections that other requests cannot take."""
+    """True for lock and lease requests, which use connections that other requests cannot take."""
 
     def _head(self, endpoint: Endpoint, authorization: str | None) -> bytes:
         headers = {"host": endpoint.authority, "user-agent": USER_AGENT, **self.headers}

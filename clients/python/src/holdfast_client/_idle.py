@@ -1,4 +1,4 @@
-"""Keeps connections between requests. No operation takes longer as their number grows."""
+"""Keeps idle connections for reuse. The cost of an operation does not grow with their number."""
 
 import select
 from collections import deque
@@ -14,7 +14,7 @@ Connection = TypeVar("Connection")
 
 # Shorter than the idle time after which nodes and most balancers close a connection.
 LONGEST_IDLE_MS = 25_000
-# For each endpoint, and again for its reserved connections. It leaves room for long polls.
+# The limit per endpoint, applied separately to reserved connections. It leaves room for long polls.
 MOST_IDLE = 2 * MOST_CALLS
 
 
@@ -30,9 +30,9 @@ def is_stale(descriptor: int) -> bool:
 
 
 class Idle(Generic[Connection]):
-    """The idle connections to each endpoint. Those of locks and leases are reserved for these.
+    """The idle connections to each endpoint. Those of locks and leases are kept separately.
 
-    Threads share it without a lock, which a fork or a signal handler could find taken.
+    Threads share this without a lock, because a forked child or a signal handler could deadlock.
     """
 
     def __init__(self) -> None:
@@ -46,7 +46,7 @@ class Idle(Generic[Connection]):
         return has_room
 
     def take(self, endpoint: Endpoint, is_reserved: bool) -> Connection | None:
-        """The most recently used one, so that surplus connections expire."""
+        """Takes the most recently used connection, so that surplus connections expire."""
         try:
             return self._queues[endpoint, is_reserved].pop()[1]
         except LookupError:

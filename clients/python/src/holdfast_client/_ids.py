@@ -37,7 +37,7 @@ def hashed_id(data: bytes) -> str:
 
 
 def new_id() -> str:
-    """A UUID of version 7. It begins with the time, so nodes store new keys next to each other."""
+    """Returns a UUIDv7. It begins with the time, so nodes store new keys next to each other."""
     data = bytearray((time.time_ns() // 1_000_000).to_bytes(6) + os.urandom(10))
     data[6] = data[6] & 0x0F | 0x70
     data[8] = data[8] & 0x3F | 0x80

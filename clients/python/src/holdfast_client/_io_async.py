@@ -36,7 +36,7 @@ def until(end: float) -> asyncio.Timeout:
 
 
 def cleaning_up() -> AbstractContextManager[object]:
-    """AnyIO cancels every await in a cancelled scope. Here, only Task.cancel() has an effect."""
+    """Shields cleanup code from AnyIO's cancel scopes. Only Task.cancel() still interrupts it."""
     return anyio.CancelScope(shield=True)
 
 
@@ -81,7 +81,7 @@ class _Connections:
 
     @staticmethod
     async def _close_later(pid: int, connections: set[_Connection]) -> AsyncGenerator[None]:
-        """A loop closes its generators when it ends, and those that are no longer referenced."""
+        """Closes the connections when the loop finalizes this generator: at its end, or on GC."""
         try:
             yield
         finally:
@@ -126,8 +126,8 @@ class _Connections:
 class AsyncPools:
     """Each event loop of each process has its own connections.
 
-    Connections refer to their loop, so they are stored on it. Stored here, they would keep a loop
-    that the application has dropped, and its descriptors.
+    Connections refer to their loop, so they are stored on it. If they were stored here, they would
+    keep a loop that the application has dropped alive, along with its file descriptors.
     """
 
     def __init__(self, trust: ssl.SSLContext | None) -> None:
@@ -145,7 +145,7 @@ class AsyncPools:
 
 
 async def prepare_token(call: "Call") -> None:
-    """In the background, a slow token must hold up neither the thread nor a turn."""
+    """Prefetches a background call's token, so a slow token function blocks no thread or slot."""
     if call.caller is None:
         return
     timer = asyncio.get_running_loop().call_later(SLOW_TOKEN_MS / 1000, call.on_wait)
@@ -158,13 +158,13 @@ async def prepare_token(call: "Call") -> None:
 
 
 class AsyncTurn:
-    """A call's place among the requests in flight."""
+    """A call's slot among the limited number of requests in flight."""
 
     def __init__(self) -> None:
         self._queue: _Queue | None = None
 
     async def take(self, call: "Call", name: QueueName) -> None:
-        """Waits for a place, unless it has one. Raises the call's error if that takes too long."""
+        """Acquires a slot, unless one is held. Raises the call's error if that takes too long."""
         if self._queue is not None:
             return
         queue = (await call.cluster.async_pools.get()).queues[name]
@@ -230,7 +230,7 @@ class AsyncExchange:
         return response.take()
 
     async def aclose(self) -> None:
-        """The connection is used again only if the response was read to its end."""
+        """Releases the connection. It is reused only if the response was read completely."""
         connection, self._connection = self._connection, None
         if connection is not None:
             await self._connections.release(connection, self._is_reserved)

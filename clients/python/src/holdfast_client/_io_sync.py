@@ -77,7 +77,7 @@ class _Connections:
 
     @staticmethod
     def _close_all(connections: set[_Connection]) -> None:
-        """Sends nothing, so a forked process does not disturb its parent."""
+        """Closes the sockets without sending anything, so a forked child cannot harm its parent."""
         for connection in list(connections):
             connection.stream.close()
 
@@ -133,7 +133,7 @@ class _Connections:
 
 
 class Pools:
-    """A process has its own connections, or it would read the answers of its parent."""
+    """Each process has its own connections, or a forked child would read its parent's responses."""
 
     def __init__(self, trust: ssl.SSLContext | None) -> None:
         self._trust = trust
@@ -146,17 +146,17 @@ class Pools:
 
 
 def prepare_token(call: "Call") -> None:
-    """The background thread does not use the blocking client."""
+    """Does nothing: only the background thread prefetches tokens, and it uses asyncio."""
 
 
 class Turn:
-    """A call's place among the requests in flight."""
+    """A call's slot among the limited number of requests in flight."""
 
     def __init__(self) -> None:
         self._queue: _Queue | None = None
 
     def take(self, call: "Call", name: QueueName) -> None:
-        """Waits for a place, unless it has one. Raises the call's error if that takes too long."""
+        """Acquires a slot, unless one is held. Raises the call's error if that takes too long."""
         if self._queue is not None:
             return
         queue = call.cluster.sync_pools.get().queues[name]
@@ -217,7 +217,7 @@ class Exchange:
         return response.take()
 
     def close(self) -> None:
-        """The connection is used again only if the response was read to its end."""
+        """Releases the connection. It is reused only if the response was read completely."""
         connection, self._connection = self._connection, None
         if connection is not None:
             self._connections.release(connection, self._is_reserved)

@@ -27,16 +27,16 @@ class Operation:
     body: bytes | None = None
     is_json: bool = True
     wait_ms: float = 0
-    """How long the node may wait before it answers."""
+    """How long the node may hold the request before it responds (long polling)."""
     or_skip: bool = False
     is_urgent: bool = False
-    """It does not queue behind other calls, so its sender must limit the number in flight."""
+    """If True, the request bypasses the call queue, so its sender must limit concurrency."""
     item_key: str | None = None
-    """It reads this item, which `read_items` can also do if a gateway hides the headers."""
+    """The key that is read, for a fallback to `read_items` if a gateway strips the headers."""
     queue: QueueName = "calls"
-    """Where it waits if many requests are in flight, unless it is urgent."""
+    """The queue in which a non-urgent request waits while too many requests are in flight."""
     affinity: Affinity | None = None
-    """For the requests of a lock or an instance."""
+    """Keeps the requests of one lock or worker instance at the same endpoint."""
     extension_ms: float = 0
     """Extends the call's deadline in place of `wait_ms`."""
 
@@ -56,7 +56,7 @@ _ENCODER = json.JSONEncoder(
 
 
 def encode(value: Any) -> bytes:
-    """Half a surrogate pair becomes an escape."""
+    """Encodes JSON as UTF-8. A lone surrogate is written as an escape sequence."""
     return _ENCODER.encode(value).encode("utf-8", "backslashreplace")
 
 
@@ -78,7 +78,7 @@ def read(path: str, **query: Any) -> Operation:
 
 
 def write(method: str, path: str, body: Any = UNSET, options: Options | None = None) -> Operation:
-    """The body is encoded now, so later changes of the caller's objects do not reach it."""
+    """Builds a write. The body is encoded now, so the caller may change its objects afterwards."""
     options = options or {}
     headers = {}
     if isinstance(tags := given(options, "if_match"), str):
@@ -110,7 +110,7 @@ def _encode_step(step: Operation, fence: str | None) -> bytes:
 
 
 def transaction_of(steps: Sequence[Operation], fence: str | None = None) -> Operation:
-    """The fence goes with the first operation that writes."""
+    """Combines operations into one transaction. `fence` is attached to the first write."""
     first = next((i for i, step in enumerate(steps) if step.method not in ("GET", "CHECK")), None)
     ops = b",".join(
         _encode_step(step, fence if i == first else None) for i, step in enumerate(steps)

@@ -110,7 +110,7 @@ class _ChildFields(_WorkSettings, total=False):
 
 
 class NewChild(_ChildFields):
-    """A new task without the fields that follow from its parent."""
+    """The fields of a child task: those of a new task, except the ones derived from its parent."""
 
     agent_id: str
 
@@ -230,7 +230,7 @@ class RequestOptions(SessionConditions, TransactionOptions, total=False):
     body: Any
 
 
-# Each operation has its own fields, and further options alone or in a transaction.
+# These types add to an operation's fields the options for a direct call or for a transaction.
 class ConditionsWrite(Conditions, WriteOptions): ...
 
 

@@ -63,7 +63,7 @@ def flag_outage(error: Error) -> Error:
     chains = [*chains_of(error)]
     is_ours = any(isinstance(link, HoldfastError) for chain in chains for link in chain)
     if isinstance(error, Exception) and not is_ours:  # A cancellation is not an Exception.
-        # One member of a group suffices: it is an address or a fallback model that may return.
+        # One member of a group suffices: that address or fallback model may recover.
         chain = next(filter(_shows_outage, chains), None)
         if chain is not None:
             delay_ms = next(filter(None, map(_retry_after_ms_of, chain)), 0)
@@ -72,7 +72,7 @@ def flag_outage(error: Error) -> Error:
 
 
 def outage_of(error: BaseException) -> Outage | None:
-    """The error's flag. A group, such as that of a TaskGroup, has one if all its members do."""
+    """Returns the error's outage flag. An exception group is flagged if all its members are."""
     outage: Outage | None = vars(error).get(FLAG)
     if outage is None and isinstance(error, BaseExceptionGroup):
         outages = [*filter(None, map(outage_of, error.exceptions))]
@@ -123,5 +123,6 @@ def _retry_after_ms_of(error: BaseException) -> float | None:
                 return unit_ms * float(texts[name])
         if (until_date_ms := parse_retry_after(texts.get("retry-after", ""))) is not None:
             return until_date_ms
-    seconds = vars(error).get("retry_after")  # Pydantic AI also finds it in Google's bodies.
+    # Pydantic AI sets this, also from the body of a Google error.
+    seconds = vars(error).get("retry_after")
     return 1000 * seconds if isinstance(seconds, int | float) else None

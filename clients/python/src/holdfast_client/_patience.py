@@ -1,4 +1,4 @@
-"""Tells a slow cluster from a frozen node, by the response times that the client has recently seen.
+"""Distinguishes a slow cluster from a frozen node, by the client's recent response times.
 
 A node executes a request even if its client has left, so a client that retries too early multiplies
 the load. A frozen node sends no responses, and a single slow response is ignored, so neither
@@ -21,15 +21,15 @@ def _decay_since(time: float) -> float:
 
 
 class ResponseTimes:
-    """Threads share it without a lock. At worst, a response is not counted."""
+    """Recent response times. Threads share this without a lock; at worst, a sample is lost."""
 
     def __init__(self) -> None:
         self._longest = [0.0, 0.0, 0.0], 0.0
-        """The three longest times in ascending order, and when they had these values."""
+        """The three longest times, ascending, and the time from which they decay."""
         self._moved_at = -math.inf
 
     def patience_ms(self) -> int:
-        """How long a response is worth waiting for: twice the third longest time."""
+        """How long to wait for a response: twice the third longest recent response time."""
         times_ms, noted_at = self._longest
         return int(2 * times_ms[0] * _decay_since(noted_at))
 
@@ -50,13 +50,13 @@ class ResponseTimes:
 
 @dataclass
 class Affinity:
-    """Shared by the requests of one lock or one instance.
+    """The preferred endpoint for the requests of one lock or one worker instance.
 
     They use reserved connections, and return to the endpoint that last responded, because a new
     connection is slowest when the cluster is overloaded.
     """
 
     most_patience_ms: float
-    """If that node is frozen, this leaves enough of the TTL for another."""
+    """Caps the wait for a slow node, so that enough of the TTL is left to try another."""
     index: int | None = None
-    """None if the last attempt has failed, or took longer than `most_patience_ms`."""
+    """The endpoint. None if the last attempt failed or took longer than `most_patience_ms`."""

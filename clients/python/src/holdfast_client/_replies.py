@@ -1,6 +1,6 @@
-"""Whether a 2xx response is a node's answer to this request.
+"""Checks that a 2xx response really came from a node, and for the request that was sent.
 
-A balancer can send one by itself, and a proxy can change the request.
+A load balancer can send a 2xx by itself, and a proxy can change the request.
 """
 
 import re
@@ -25,9 +25,9 @@ class ItemsReply(Reply):
 def is_from_node(
     method: str, path: str, status: int, headers: Mapping[str, str], body: Any
 ) -> bool:
-    """Proxies may remove the `Holdfast-*` headers, so the decoded body can decide too."""
+    """Whether a node sent the response. Checks the body if a proxy has stripped the headers."""
     content_type = headers.get("content-type", "")
-    if content_type.startswith("text/html"):  # A web server answers every path with its page.
+    if content_type.startswith("text/html"):  # A web server may answer any path with HTML.
         return not path.startswith("/v1/")
     if "holdfast-revision" in headers or method == "HEAD" or not path.startswith("/v1/namespaces/"):
         return True
@@ -57,7 +57,7 @@ def names_item(body: Any, key: str) -> bool:
 
 
 def change_in(method: str, path: str, is_create_only: bool, status: int, body: Any) -> str | None:
-    """What a proxy has changed in a request that the node has executed, if that shows."""
+    """Describes how a proxy altered an executed write, if the response reveals it; else None."""
     if method == "PUT" and is_create_only and status == 200 and CREATABLE.match(path):
         return (
             "the write has replaced what existed, because a proxy has removed its header "

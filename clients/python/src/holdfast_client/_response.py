@@ -16,10 +16,11 @@ _LENGTH = re.compile(rb"(?im)^content-length:(.*)\n")
 
 
 def _repair(data: bytes) -> bytes | None:
-    """Rewrites what proxies send and llhttp rejects. None until the final head is complete.
+    """Rewrites headers that proxies send and llhttp rejects.
 
-    RFC 9112 requires a client to accept folded lines, and RFC 9110 allows it to accept a repeated
-    length. Some firewalls put control bytes into their cookies.
+    Returns None until the final response's headers are complete. RFC 9112 requires a client to
+    accept folded lines, and RFC 9110 allows it to accept a repeated Content-Length. Some firewalls
+    put control bytes into their cookies.
     """
     heads, start = [], 0
     while end := _END_OF_HEAD.search(data, start):
@@ -39,7 +40,7 @@ class _SurplusData(Exception):
 
 
 class ResponseReader:
-    """Does no I/O. Call `expect` for each request, and `feed` with the bytes that arrive."""
+    """Parses responses without I/O. Call `expect` for each request, then `feed` received bytes."""
 
     def __init__(self) -> None:
         self._parser = self._new_parser()
@@ -59,16 +60,17 @@ class ResponseReader:
 
     def expect(self, request: Request) -> None:
         self.is_complete = False
-        if self._is_head:  # The parser does not know the method, and still expects a body.
+        # After HEAD, the parser still expects a body: it does not know the method.
+        if self._is_head:
             self._parser = self._new_parser()
         self._is_head = request.method == "HEAD"
         self._pieces: list[bytes] = []
         self._head_bytes = 0
         self._received = b""
-        """Until the head of the final response is complete."""
+        """The raw bytes, kept for `_repair()` until the final response's headers are complete."""
         self._needs_repair = False
         self.status = 0
-        """0 until the head of the final response is complete."""
+        """The HTTP status, or 0 until the final response's headers are complete."""
         self.headers: dict[str, str] = {}
         self.keeps_alive = "close" not in request.headers.get("connection", "").lower()
 
@@ -136,7 +138,7 @@ class ResponseReader:
 
     def on_message_begin(self) -> None:
         self._reject_surplus()
-        self.headers = {}  # Discards those of an informational response.
+        self.headers = {}  # Discard the headers of a preceding 1xx response.
 
     def on_header(self, name: bytes, value: bytes) -> None:
         if not self.status:  # Otherwise, it is a trailer.

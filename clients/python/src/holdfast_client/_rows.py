@@ -1,4 +1,4 @@
-"""What the nodes return. docs/api.md describes the fields. Times are aware datetimes."""
+"""The types of API responses. docs/api.md describes the fields. Times are aware datetimes."""
 
 import base64
 import dataclasses
@@ -17,7 +17,7 @@ Row = TypeVar("Row")
 class Reply:
     status: int
     headers: Mapping[str, str]
-    """With names in lower case."""
+    """Header names are in lower case."""
     body: Any
     """Parsed JSON, text, bytes, or None."""
 
@@ -28,7 +28,7 @@ class Page(Generic[Row]):
     next_cursor: str | None
     """None on the last page. Any other page may be short, or empty."""
     last_seq: int | None = None
-    """Of events: the end of the log."""
+    """For a page of events, the sequence number of the session's last event."""
 
 
 @dataclass(frozen=True)
@@ -42,7 +42,7 @@ class Item:
 
 @dataclass(frozen=True)
 class ItemRow(Item):
-    """`value` is None unless it was asked for."""
+    """An item with its metadata. `value` is None unless it was requested."""
 
     content_type: str
     size_bytes: int
@@ -61,11 +61,11 @@ class FoundItem(ItemRow):
 @dataclass(frozen=True)
 class FoundItems:
     items: list[FoundItem]
-    """The nearest comes first."""
+    """Sorted by similarity, nearest first."""
     scanned: int
-    """All items below the prefix."""
+    """The number of items under the prefix."""
     skipped: int
-    """Items that pass the filter, but have no usable vector."""
+    """The number of items that match the filter, but have no usable vector."""
 
 
 @dataclass(frozen=True)
@@ -167,7 +167,11 @@ class TaskChange:
 
 @dataclass(frozen=True)
 class TaskRow(TaskChange):
-    """Only reads return `payload`, `progress`, `result` and `attempts`; lists need `values`."""
+    """A task.
+
+    Only reads return `payload`, `progress`, `result` and `attempts`, and lists do so only with
+    `values=True`.
+    """
 
     session_id: str | None
     user_id: str | None
@@ -206,7 +210,7 @@ class TaskRow(TaskChange):
 
 @dataclass(frozen=True)
 class ChildOutcome:
-    """`result` is None unless the child has succeeded, and `error` unless it has failed."""
+    """A child's outcome. `result` is set only if it succeeded, and `error` only if it failed."""
 
     id: str
     status: Literal["succeeded", "failed", "cancelled", "timed_out"]
@@ -235,7 +239,7 @@ class StepRecord:
 
 @dataclass(frozen=True)
 class Signal:
-    """The answer to a wait."""
+    """The value that was sent to a task's wait."""
 
     value: Any
 
@@ -268,7 +272,7 @@ class AgentRow:
 
 @dataclass(frozen=True)
 class Agent(AgentRow):
-    """With the number of its workers, and of its tasks by status."""
+    """An agent with its number of workers, and its task counts by status."""
 
     instances: int
     queued: int
@@ -353,19 +357,19 @@ class OperationResult:
 
 @dataclass(frozen=True)
 class Open:
-    """A connection has begun. Forget all drafts and tasks: they are sent again."""
+    """The stream has (re)connected. Discard all drafts and tasks: they are sent again."""
 
 
 @dataclass(frozen=True)
 class Rewind:
-    """Drop all events after this number."""
+    """The session was rewound. Discard all events after `after_seq`."""
 
     after_seq: int
 
 
 @dataclass(frozen=True)
 class Draft:
-    """Keep the first `from_` parts of the draft, and add these. Without any, it has ended."""
+    """Keep the draft's first `from_` parts, and append `parts`. An empty result ends the draft."""
 
     id: str
     from_: int
@@ -387,14 +391,14 @@ class Changes:
 
 @dataclass(frozen=True)
 class Mark:
-    """Nothing that matches has changed up to this revision."""
+    """No further change that matches the filters has occurred up to this revision."""
 
     revision: int
 
 
 @dataclass(frozen=True)
 class Reset:
-    """Changes were missed: list again. The feed continues after this revision."""
+    """Changes were missed, so list the resources again. The feed continues after this revision."""
 
     revision: int
 
@@ -432,7 +436,7 @@ def _members_of(kind: Any) -> list[tuple[str, str, str, Callable[[Any], Any] | N
 
 
 def load(kind: type[Row], data: Mapping[str, Any]) -> Row:
-    """Ignores unknown fields."""
+    """Builds a `kind` from a JSON object, and ignores unknown fields."""
     key: Any = kind
     values: dict[str, Any] = {}
     for name, member, bytes_member, convert in _members_of(key):
@@ -440,13 +444,13 @@ def load(kind: type[Row], data: Mapping[str, Any]) -> Row:
             values[name] = base64.b64decode(data[bytes_member])
         elif (value := data.get(member)) is not None:
             values[name] = value if convert is None else convert(value)
-        else:  # Only frames have `suspended`, but a TaskRow is a TaskChange too.
+        else:  # Only stream frames have `suspended`. For a TaskRow, derive it from `suspended_on`.
             values[name] = data.get("suspended_on") is not None if name == "suspended" else None
     return build_row(kind, values)
 
 
 def build_row(kind: type[Row], values: dict[str, Any]) -> Row:
-    """Takes over `values`, which must have all fields.
+    """Builds a row that uses `values` as its `__dict__`. `values` must have all fields.
 
     The constructor of a frozen dataclass is slow, because it makes a call for each field.
     """

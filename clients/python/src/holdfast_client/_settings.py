@@ -1,4 +1,4 @@
-"""The options of a client, with the defaults that the environment gives."""
+"""Parses a client's options, with defaults from environment variables."""
 
 import base64
 import inspect
@@ -34,7 +34,7 @@ class Endpoint:
 
     @property
     def url_with_port(self) -> str:
-        """For HOLDFAST_ENDPOINTS, where a URL without a port means port 7080."""
+        """The URL with an explicit port, because HOLDFAST_ENDPOINTS defaults to port 7080."""
         host = self.authority.removesuffix(f":{self.port}")
         return f"{self.scheme}://{host}:{self.port}{self.prefix}"
 
@@ -50,7 +50,7 @@ class Endpoint:
 
 
 def variable(name: str) -> str | None:
-    """Files of variables often leave quotation marks or a carriage return in the value."""
+    """Reads an environment variable, without the quotes or CR that .env files often leave in it."""
     return (
         re.sub(r"""^(["'])(.*)\1$""", r"\2", os.environ.get(name, "").strip(), flags=re.S) or None
     )
@@ -67,7 +67,7 @@ def _parse_endpoint(word: str, scheme: str, is_variable: bool) -> Endpoint:
         raise refusal from error
     if url.scheme not in ("http", "https") or not url.hostname or re.search(r"[^!-~]|[?#]", word):
         raise refusal
-    if port is None:  # The command line reads the same variable, and has 7080 even in a URL.
+    if port is None:  # The CLI reads the same variable, and defaults to port 7080 even in a URL.
         is_url = "://" in word and (url.path.strip("/") or not is_variable)
         port = (443 if url.scheme == "https" else 80) if is_url else DEFAULT_PORT
     return Endpoint(url.scheme, url.hostname, port, url.path.rstrip("/"))
@@ -96,7 +96,7 @@ def namespace_of(given: str | None) -> str:
 
 
 def authorization_of(token: object, name: str) -> str | None:
-    """The value of the header. The error never contains the token."""
+    """Returns the value of the Authorization header. Errors never contain the token."""
     bare = re.sub("(?i)^Bearer +", "", token.strip()) if isinstance(token, str) else token
     if bare is None or bare == "":
         return None
@@ -105,7 +105,7 @@ def authorization_of(token: object, name: str) -> str | None:
 
 
 def authorizer_of(token: Any) -> Callable[[bool], str | None]:
-    """A function that gives the header's value. Its argument asks for a fresh token."""
+    """Returns a getter for the Authorization header. Passing True asks for a fresh token."""
     if not callable(token):
         authorization = authorization_of(token, "token")
         return lambda refresh: authorization
@@ -121,7 +121,7 @@ def authorizer_of(token: Any) -> Callable[[bool], str | None]:
 
 
 def trust_of(ca: Certificates) -> ssl.SSLContext:
-    """Trusts these certificates alone, whatever stands around them or has changed their lines."""
+    """Trusts only these certificates. Tolerates surrounding text and mangled line breaks."""
     try:
         if isinstance(ca, str) and "-----BEGIN" in ca:
             text = ca

@@ -1,4 +1,4 @@
-"""Handles SIGINT and SIGTERM for a while, in this process but not in those that it forks."""
+"""Temporarily handles SIGINT and SIGTERM in this process, but not in forked children."""
 
 import os
 import signal
@@ -29,7 +29,7 @@ def _restore() -> None:
 
 @contextmanager
 def handling_signals(callback: Callable[[], object]) -> Iterator[None]:
-    """Does nothing outside the main thread."""
+    """Calls `callback` on SIGINT or SIGTERM during the block. Works only in the main thread."""
     if threading.current_thread() is not threading.main_thread():
         yield
         return
@@ -43,7 +43,7 @@ def handling_signals(callback: Callable[[], object]) -> Iterator[None]:
 
 
 def _before_fork() -> None:
-    """Python would discard a signal that reaches the child before its handlers are restored."""
+    """Blocks the signals: Python would drop one that arrives before the child restores handlers."""
     if _replaced:
         _forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, NUMBERS)
 

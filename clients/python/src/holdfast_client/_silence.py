@@ -5,26 +5,26 @@ import math
 from ._time import has_passed, now
 
 SHORTEST_HEARTBEAT_MS = 1000
-LONGEST_HEARTBEAT_MS = 15_000  # Every stream has something at least this often.
+LONGEST_HEARTBEAT_MS = 15_000  # Every stream sends data or a heartbeat at least this often.
 SILENCE_MS = 35_000
 MISSED_HEARTBEATS = 3
 RESET_MS = 60_000
 
 
 class SilenceLimit:
-    """Shared by the connections of one stream.
+    """The read timeout of one stream, shared by its successive connections.
 
-    A proxy that buffers also holds back heartbeats, so the limit doubles with each timeout, and
-    stays until they have arrived regularly for a minute.
+    A buffering proxy also delays heartbeats, so the limit doubles with each timeout. It is reset
+    once heartbeats have arrived regularly for a minute.
     """
 
     def __init__(self) -> None:
-        self._base_ms = math.inf  # According to the last node that has announced a heartbeat.
+        self._base_ms = math.inf  # The undoubled limit, from the last announced heartbeat interval.
         self._factor = 1
         self._read_at = self._silent_at = 0.0
 
     def for_read(self, heartbeat_ms: int | None) -> float:
-        """For a read that begins now, on a connection that has announced this heartbeat."""
+        """The timeout in ms for a read that starts now, given the announced heartbeat interval."""
         if self._factor > 1:
             if has_passed(self._read_at + self._base_ms):
                 self._silent_at = now()

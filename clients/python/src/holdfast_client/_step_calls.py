@@ -19,7 +19,8 @@ from ._rows import ChildOutcome, Signal
 
 Work = Callable[[Step], object]
 
-# A loop that swallows RunEnded must leave time for other threads and greenlets.
+# The pause after a rejected call, so that a loop that swallows RunEnded cannot starve other
+# threads.
 REFUSAL_PAUSE_S = 0.001
 
 
@@ -51,7 +52,7 @@ def _execute(step: Step, work: Work) -> Outcome:
         except BaseException as error:
             return Outcome(error=error)
     if inspect.iscoroutine(value):
-        value.close()  # It is then refused as a value.
+        value.close()  # Avoids a "never awaited" warning. Steps.finish() rejects the value.
     return Outcome(value)
 
 
@@ -98,10 +99,12 @@ async def _apending(
             if ready is not None and not ready.done():
                 await asyncio.wait([asyncio.wrap_future(ready)])
             else:
-                await asyncio.sleep(0)  # Lets a call in another branch find the overlap.
+                # Yield, so that an overlapping call in another branch is detected.
+                await asyncio.sleep(0)
             yield
     except RunEnded:
-        if (task := asyncio.current_task()) is not None:  # The handler may never await it.
+        # The handler may never await this task, so suppress asyncio's warning about its exception.
+        if (task := asyncio.current_task()) is not None:
             task.remove_done_callback(_mark_handled)
             task.add_done_callback(_mark_handled)
         await asyncio.sleep(0)
@@ -150,8 +153,8 @@ class _Shield:
 
 
 def _outcome_of(body: asyncio.Task[Outcome]) -> Outcome:
-    """A loop that ends cancels all its tasks. That is not a failure of the step."""
-    if body.exception() is not None:  # KeyboardInterrupt has already left the loop.
+    """Returns the step's outcome. Cancellation by a loop's shutdown is not a step failure."""
+    if body.exception() is not None:  # A KeyboardInterrupt, which the loop has already raised.
         return Outcome(error=Release())
     outcome = body.result()
     if body.cancelling() and isinstance(outcome.error, asyncio.CancelledError):
@@ -161,7 +164,7 @@ def _outcome_of(body: asyncio.Task[Outcome]) -> Outcome:
 
 async def arun_step(steps: Steps, name: str, work: Work, retries: Retries) -> Any:
     async with _apending(steps, "step", name, work, retries):
-        # A cancellation also waits for the turn, so it takes effect at the same point in each run.
+        # Cancellation is deferred until the step's turn, so it acts at the same point in each run.
         with _Shield() as shield:
             if (step := steps.begin(name)) is not None:
                 body = thread.spawn(_aexecute(step, work))

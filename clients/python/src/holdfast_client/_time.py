@@ -5,9 +5,9 @@ from time import monotonic
 
 FIRST_PAUSE_MS = 50
 LONGEST_PAUSE_MS = 2000
-UPGRADE_CHECK_MS = 60_000  # When a feature that an older node has rejected is tried again.
+UPGRADE_CHECK_MS = 60_000  # How long to wait before retrying a feature that an older node rejected.
 
-random = SystemRandom().random  # Programs seed the usual generator.
+random = SystemRandom().random  # Not the default generator, which applications may seed.
 
 
 def now() -> float:
@@ -27,7 +27,7 @@ def pick(count: int) -> int:
 
 
 class Backoff:
-    """Random pauses below a limit that doubles."""
+    """Exponential backoff with full jitter."""
 
     def __init__(self) -> None:
         self._limit_ms = FIRST_PAUSE_MS

@@ -1,4 +1,4 @@
-"""Vectors, as docs/api/search.md describes them."""
+"""Validates and encodes vectors, as docs/api/search.md describes them."""
 
 import base64
 import math
@@ -32,7 +32,7 @@ def numbers_of(vector: Any, name: str) -> list[float]:
 
 
 def encode_vector(vector: Vector) -> str:
-    """The compact form for an item's value: one byte per dimension. It keeps only the direction."""
+    """Encodes a vector for an item's value, at one byte per dimension. Keeps only its direction."""
     numbers = numbers_of(vector, "vector")
     peak = max(map(abs, numbers))
     return base64.b64encode(bytes(math.floor(127 * x / peak + 0.5) & 255 for x in numbers)).decode()

@@ -1,4 +1,4 @@
-"""A worker as its application sees it."""
+"""The application's interface to a worker."""
 
 import asyncio
 import itertools
@@ -27,7 +27,7 @@ def _wait_for(future: Future[None]) -> None:
 
 
 class Worker:
-    """Does nothing until `run()` or `serve()`. Both raise the error if the cluster refuses it."""
+    """Starts with `run()` or `serve()`. Both raise an error if the cluster rejects the worker."""
 
     def __init__(
         self,
@@ -45,8 +45,9 @@ class Worker:
         self._is_closed = False
 
     def run(self) -> None:
-        """Blocks until the worker is closed. SIGTERM or SIGINT closes it, a second one sooner."""
-        signals = itertools.count()  # The second signal can interrupt the handler of the first.
+        """Blocks until closed. SIGTERM or SIGINT closes it; a second one ends the grace period."""
+        # An atomic counter: a second signal can interrupt the first one's handler.
+        signals = itertools.count()
         with handling_signals(lambda: self.close(at_once=next(signals) > 0 or self._is_closed)):
             if self._is_async:
                 asyncio.run(self.serve())
@@ -54,14 +55,14 @@ class Worker:
             with self._started() as serving:
                 try:
                     _wait_for(serving)
-                except BaseException:  # Such as SystemExit from the handler of another signal.
+                except BaseException:  # For example, SystemExit from another signal's handler.
                     self.close()
                     _wait_for(serving)
                     raise
             serving.result()
 
     async def serve(self) -> None:
-        """Returns when the worker is closed. Cancelling closes it, and a second time sooner."""
+        """Runs until closed. Cancellation closes it; a second one ends the grace period."""
         cancellation = None
         with self._started() as future:
             serving = asyncio.wrap_future(future)
@@ -80,7 +81,7 @@ class Worker:
         """Begins to close the worker, from any thread, and does not wait.
 
         The worker takes no more tasks, waits for its handlers for the grace period unless
-        `at_once`, stops the others, and unregisters. That takes at most 5 s more.
+        `at_once`, stops those still running, and unregisters. That takes at most 5 s more.
         """
         self._is_closed = True
         if isinstance(self._handlers, LoopHandlers):
