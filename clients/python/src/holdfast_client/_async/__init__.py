@@ -1,1 +1,1 @@
-"""The code that waits for the network, in one of its two forms."""
+"""The code that does network I/O. The blocking version is generated from the asyncio version."""

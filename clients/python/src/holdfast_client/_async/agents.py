@@ -39,22 +39,22 @@ class AsyncAgents:
         return load(AgentRow, (await call(self._scope, operation, fields)).body)
 
     async def put(self, id: str, **fields: Unpack[opt.AgentWrite]) -> AgentRow:
-        """Can be called at each start of a program: an operator's pause stays."""
+        """Creates or replaces the agent. Safe at each startup: an operator's pause is kept."""
         return await self._write("PUT", id, fields)
 
     async def patch(self, id: str, **fields: Unpack[opt.AgentWrite]) -> AgentRow:
-        """A merge patch: None resets a field."""
+        """Applies a JSON merge patch. None resets a field."""
         return await self._write("PATCH", id, fields)
 
     async def delete(self, id: str, **options: Unpack[opt.ConditionsWrite]) -> bool:
-        """False if there was no such agent. Raises Conflict while it has tasks or workers."""
+        """Returns False if the agent is absent. Raises Conflict while it has tasks or workers."""
         operation = build.plain("DELETE", _path_of(id), options, check.CONDITIONS, check.WRITE)
         return await call_unless_absent(self._scope, operation, options) is not None
 
     async def pause(
         self, id: str, pause_ms: float, **options: Unpack[opt.ConditionsWrite]
     ) -> AgentRow:
-        """No task starts for this long. Running tasks continue."""
+        """Starts none of the agent's tasks for `pause_ms`. Running tasks continue."""
         check.milliseconds(pause_ms, "pause_ms")
         return await self.patch(id, pause_ms=pause_ms, **options)
 
@@ -62,7 +62,7 @@ class AsyncAgents:
         return await self.pause(id, 0, **options)
 
     async def summary(self, id: str, **options: Unpack[opt.ReadOptions]) -> AgentSummary | None:
-        """Why the agent's tasks wait or have failed."""
+        """Returns the agent's queued and failed tasks, grouped by cause."""
         operation = build.get(_path_of(id, "/summary"), options)
         reply = await call_unless_absent(self._scope, operation, options)
         return None if reply is None else load_summary(reply.body)
@@ -96,7 +96,8 @@ class AsyncAgents:
         path = _path_of(id, f"/{action}")
         newest = {**options, "consistency": "linearizable"}
         agent = await call(self._scope, read(_path_of(id)), newest)
-        # Rows have this field from level 3. Earlier releases would ignore the filter of a retry.
+        # Agents have this field from feature level 3. Earlier releases would ignore a retry's
+        # filter.
         if "manual" not in agent.body:
             target = self._scope.cluster.base + path
             message = f"POST {target}: this requires feature level 3; upgrade the cluster"

@@ -29,7 +29,7 @@ FILTERS = {
 
 
 class AsyncClient:
-    """The methods of a client that wait for the network."""
+    """The client methods that do network I/O."""
 
     _scope: Scope
 
@@ -54,22 +54,22 @@ class AsyncClient:
         return AsyncSchedules(self._scope)
 
     def transaction(self, **options: Unpack[opt.TransactionOptions]) -> AsyncTransaction:
-        """The block only collects operations. One request then executes all of them, or none."""
+        """Collects operations in a `with` block, and executes them atomically at its end."""
         return AsyncTransaction(self._scope, options)
 
     def lock(
         self, key: str, *, ttl_ms: float, wait_ms: float = 30_000
     ) -> AbstractAsyncContextManager[Lock]:
-        """Holds the lock with this item key. Raises PreconditionFailed if it stays taken."""
+        """Holds the lock on item `key`. Raises PreconditionFailed if it is not free in time."""
         return hold(self._scope, key, ttl_ms, wait_ms)
 
     def changes(self, **filters: Unpack[opt.ChangeFilters]) -> AsyncGenerator[ChangeFrame]:
-        """Yields which resources of the namespace change, until the loop is left."""
+        """Yields the namespace's change feed, until the caller stops iterating."""
         check.keywords(filters, FILTERS)
         return follow(self._scope.cluster, with_query("changes", filters), CHANGE_FRAMES)
 
     async def request(self, method: str, path: str, **options: Unpack[opt.RequestOptions]) -> Reply:
-        """Any other request. The path is relative to the namespace, unless it begins with /."""
+        """Sends an arbitrary request. A path without a leading / is relative to the namespace."""
         cluster = self._scope.cluster
         operation = build.request(method, path, options, cluster.base, self._scope.fence)
         return await call(Scope(cluster), operation, options)

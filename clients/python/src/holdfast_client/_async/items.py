@@ -26,7 +26,7 @@ SEARCH = {
 
 
 class AsyncItems:
-    """Keys with values. A value is JSON, or bytes."""
+    """The key-value store. A value is JSON or bytes."""
 
     def __init__(self, scope: Scope) -> None:
         self._scope = scope
@@ -37,8 +37,10 @@ class AsyncItems:
             return None
         if isinstance(reply, ItemsReply):
             return next((load(Item, row) for row in reply.body["items"]), None)
-        tag = re.search(r"\d+", reply.headers.get("etag", ""))  # Proxies make it W/"8" or "8-gzip".
-        value = reply.body if "content-type" in reply.headers else b""  # No bytes have no type.
+        # Proxies may send W/"8" or "8-gzip".
+        tag = re.search(r"\d+", reply.headers.get("etag", ""))
+        # An empty value is sent without a Content-Type.
+        value = reply.body if "content-type" in reply.headers else b""
         expires_at = reply.headers.get("holdfast-expires-at")
         revision = int(tag[0]) if tag else 0
         row = {"key": key, "value": value, "revision": revision, "expires_at": expires_at}
@@ -47,7 +49,7 @@ class AsyncItems:
     async def get_many(
         self, keys: Sequence[str], **options: Unpack[opt.ReadOptions]
     ) -> dict[str, ItemRow]:
-        """The items that exist. They are of one moment if they are at most 500, and 16 MiB."""
+        """Returns the items that exist. Up to 500 keys and 16 MiB are read at one revision."""
         check.list_of(check.key, least=0)(keys, "keys")
         check.keywords(options, check.READ)
         distinct = [*dict.fromkeys(keys)]
@@ -61,7 +63,7 @@ class AsyncItems:
         return found
 
     async def put(self, key: str, value: Any, **options: Unpack[opt.ItemWrite]) -> ItemRow:
-        """Without `ttl_ms`, the item does not expire."""
+        """Creates or replaces the item. Without `ttl_ms`, it does not expire."""
         operation = build.write_item("PUT", key, value, options, check.WRITE)
         return load(ItemRow, (await call(self._scope, operation, options)).body)
 
@@ -71,7 +73,7 @@ class AsyncItems:
         return load(ItemRow, (await call(self._scope, operation, options)).body)
 
     async def delete(self, key: str, **options: Unpack[opt.ConditionsWrite]) -> bool:
-        """False if there was no such item."""
+        """Deletes the item. Returns False if it did not exist."""
         operation = build.plain(
             "DELETE", build.item_path(key), options, check.CONDITIONS, check.WRITE
         )
@@ -92,7 +94,7 @@ class AsyncItems:
                 return total
 
     async def touch(self, key: str, **options: Unpack[opt.ExpiryCall]) -> None:
-        """Restarts the time until the item expires."""
+        """Restarts the item's TTL."""
         await call(self._scope, build.touch_item(key, options, check.CALL), options)
 
     async def add(self, key: str, amount: int, **options: Unpack[opt.ItemWrite]) -> int:
@@ -103,7 +105,7 @@ class AsyncItems:
     async def search(
         self, *, prefix: str, field: str, vector: Vector, **options: Unpack[opt.ItemSearch]
     ) -> FoundItems:
-        """The items below `prefix` whose member `field` is nearest to `vector`."""
+        """Returns the items under `prefix` whose JSON member `field` is nearest to `vector`."""
         check.text(prefix, "prefix")
         check.text(field, "field")
         check.keywords(options, SEARCH, check.READ)
@@ -115,5 +117,5 @@ class AsyncItems:
         return FoundItems(items, found["scanned"], found["skipped"])
 
     def list(self, **filters: Unpack[opt.ItemFilters]) -> AsyncRows[ItemRow]:
-        """In the byte order of the keys."""
+        """Lists the items in the byte order of their keys."""
         return AsyncRows(self._scope, "items", ItemRow, filters, FILTERS)

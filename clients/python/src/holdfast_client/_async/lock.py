@@ -30,10 +30,11 @@ RELEASE_MS = 5000
 async def _take(
     scope: Scope, key: str, ttl_ms: float, affinity: Affinity, end: float
 ) -> tuple[Lock, float]:
-    """Returns the lock, and when its last call began, because a replayed response is that old."""
+    """Returns the lock, and the start of its last call: a replayed response may be that old."""
     options = {"ttl_ms": ttl_ms, "if_none_match": "*"}
     operation = build.write_item("PUT", key, socket.gethostname(), options, {})
-    # This request opens the connection for the release, but must not delay others in their queue.
+    # Use a reserved connection, which the release can reuse. Do not use the "locks" queue, where
+    # this request would delay renewals and releases.
     operation = replace(operation, affinity=affinity)
     backoff = Backoff()
     while True:
@@ -57,7 +58,7 @@ async def _release(scope: Scope, lock: Lock, affinity: Affinity) -> None:
     operation = replace(operation, queue="locks", affinity=affinity)
     options = {"deadline_ms": min(RELEASE_MS, scope.cluster.deadline_ms)}
     try:
-        # Without the task's fence: a handler that has lost its task still gives the lock back.
+        # Omit the task's fence, so that a handler that has lost its task still releases the lock.
         await call(Scope(scope.cluster), operation, options)
     except HoldfastError as error:
         if error.status not in (404, 412):

@@ -10,13 +10,16 @@ from .rows import AsyncRows
 
 
 class AsyncSchedules:
-    """Each schedule creates a task whenever its time has come."""
+    """A schedule creates a task at each time that matches its cron expression."""
 
     def __init__(self, scope: Scope) -> None:
         self._scope = scope
 
     async def put(self, id: str, **fields: Unpack[opt.SchedulePut]) -> Schedule:
-        """Can be called at each start of a program: the next time and an operator's pause stay."""
+        """Creates or replaces the schedule.
+
+        Safe at each startup: the next run time and an operator's pause are kept.
+        """
         reply = await call(self._scope, build.write_schedule("PUT", id, fields), fields)
         return load(Schedule, reply.body)
 
@@ -30,7 +33,7 @@ class AsyncSchedules:
         return load(Schedule, reply.body)
 
     async def delete(self, id: str, **options: Unpack[opt.ConditionsWrite]) -> bool:
-        """False if there was no such schedule. Its tasks stay."""
+        """Deletes the schedule, but not its tasks. Returns False if it did not exist."""
         path = build.schedule_path(id)
         operation = build.plain("DELETE", path, options, check.CONDITIONS, check.WRITE)
         return await call_unless_absent(self._scope, operation, options) is not None

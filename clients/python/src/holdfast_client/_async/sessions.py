@@ -29,9 +29,9 @@ def _path_of(id: str | None, rest: str = "") -> str:
 
 
 class AsyncSessions:
-    """Conversations: each is a document and a log of events.
+    """A session is a conversation: a document and a log of events.
 
-    An id of None is refused. The types allow it, so that a task's `session_id` can be passed.
+    An id of None is rejected. The types allow it only so that `task.session_id` can be passed.
     """
 
     def __init__(self, scope: Scope) -> None:
@@ -44,11 +44,11 @@ class AsyncSessions:
         return load(SessionRow, (await call(self._scope, operation, fields)).body)
 
     async def create(self, **fields: Unpack[opt.SessionCreate]) -> SessionRow:
-        """The server chooses the id."""
+        """Creates a session with an id that the server chooses."""
         return await self._write("POST", "sessions", fields)
 
     async def put(self, id: str | None, **fields: Unpack[opt.SessionWrite]) -> SessionRow:
-        """Creates the session, or replaces its document. The log stays."""
+        """Creates the session, or replaces its document. Its events are kept."""
         return await self._write("PUT", _path_of(id), fields, check.SESSION_CONDITIONS)
 
     async def get(self, id: str | None, **options: Unpack[opt.ReadOptions]) -> Session | None:
@@ -57,18 +57,18 @@ class AsyncSessions:
         return None if reply is None else load(Session, reply.body)
 
     async def patch(self, id: str | None, **fields: Unpack[opt.SessionWrite]) -> SessionRow:
-        """A merge patch: None resets a field, and removes a member of `state` or `metadata`."""
+        """Applies a merge patch. None resets a field, or removes a `state` or `metadata` key."""
         return await self._write("PATCH", _path_of(id), fields, check.SESSION_CONDITIONS)
 
     async def delete(self, id: str | None, **options: Unpack[opt.SessionDelete]) -> bool:
-        """False if there was no such session. Its id cannot be used for a day."""
+        """Deletes the session, and blocks its id for a day. Returns False if it did not exist."""
         operation = build.plain(
             "DELETE", _path_of(id), options, check.SESSION_CONDITIONS, check.WRITE
         )
         return await call_unless_absent(self._scope, operation, options) is not None
 
     async def touch(self, id: str | None, **options: Unpack[opt.SessionTouch]) -> None:
-        """Restarts the time until the session expires."""
+        """Restarts the session's TTL."""
         await call(self._scope, build.touch_session(id, options), options)
 
     async def append(
@@ -79,21 +79,21 @@ class AsyncSessions:
         return load(Append, (await call(self._scope, operation, options)).body)
 
     async def rewind(self, id: str | None, after_seq: int, **options: Unpack[opt.CutWrite]) -> Trim:
-        """Removes the events after this number."""
+        """Removes the events whose sequence number is above `after_seq`."""
         operation = build.cut(id, "after_seq", after_seq, options, check.WRITE)
         return load(Trim, (await call(self._scope, operation, options)).body)
 
     async def trim(self, id: str | None, before_seq: int, **options: Unpack[opt.CutWrite]) -> Trim:
-        """Removes the events before this number."""
+        """Removes the events whose sequence number is below `before_seq`."""
         operation = build.cut(id, "before_seq", before_seq, options, check.WRITE)
         return load(Trim, (await call(self._scope, operation, options)).body)
 
     def events(self, id: str | None, **filters: Unpack[opt.EventFilters]) -> AsyncRows[Event]:
-        """The log, the oldest event first. Reading it raises NotFound if there is no session."""
+        """Lists the events, oldest first. Reading raises NotFound if the session is absent."""
         return AsyncRows(self._scope, _path_of(id, "/events"), Event, filters, EVENT_FILTERS)
 
     def list(self, **filters: Unpack[opt.SessionFilters]) -> AsyncRows[SessionRow]:
-        """The newest first, without their state."""
+        """Lists the sessions, newest first, without their `state`."""
         return AsyncRows(self._scope, "sessions", SessionRow, filters, FILTERS)
 
     def follow(
@@ -104,7 +104,7 @@ class AsyncSessions:
         tasks: Literal["unfinished"] | None = None,
         heartbeat_ms: int | None = None,
     ) -> AsyncGenerator[SessionFrame]:
-        """Yields what happens in the session, across failovers, until the loop is left.
+        """Yields the session's frames, across failovers, until the caller stops iterating.
 
         With `heartbeat_ms`, it reconnects when three heartbeats of that interval are missing.
         """
@@ -117,15 +117,15 @@ class AsyncSessions:
     def view(
         self, id: str | None, *, last: int | None = None, heartbeat_ms: int | None = None
     ) -> AsyncGenerator[Snapshot]:
-        """Yields the session's events, drafts and tasks after each change. It need not exist yet.
+        """Yields a snapshot of the session's events, drafts and tasks after each change.
 
-        With `last`, the view begins with the newest so many events. `heartbeat_ms` is as in
-        `follow()`.
+        The session need not exist yet. With `last`, the view starts with only the newest `last`
+        events. `heartbeat_ms` is as in `follow()`.
         """
         check.keywords({"last": last}, {"last": check.integer()})
         check.keywords({"heartbeat_ms": heartbeat_ms}, HEARTBEAT)
         return streams.view(self._scope.cluster, _path_of(id, "/events"), last, heartbeat_ms)
 
     def draft(self, id: str | None, *, session_epoch: int | None = None) -> DraftWriter:
-        """Shows the parts of an event while it is written. A handler uses `task.draft()`."""
+        """Creates a draft, which streams an unfinished event. Handlers use `task.draft()`."""
         return DraftWriter(self._scope, _path_of(id), session_epoch)

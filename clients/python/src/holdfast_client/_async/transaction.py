@@ -11,7 +11,7 @@ from .call import call
 
 
 class AsyncTransaction(Operations):
-    """One request executes all operations or none, when the block exits without an exception."""
+    """Executes its operations atomically when the `with` block exits without an exception."""
 
     def __init__(self, scope: Scope, options: Options) -> None:
         check.keywords(options, check.READ, check.WRITE)
@@ -20,7 +20,7 @@ class AsyncTransaction(Operations):
         self._options = options
         self._is_entered = False
         self.results: list[OperationResult] = []
-        """After the block: one for each operation."""
+        """One result for each operation. Set when the block exits."""
         self.revision = scope.cluster.revision
 
     def _require_open(self) -> None:

@@ -1,2 +1,2 @@
 # Generated from ../_async by scripts/make_sync.py. Do not edit.
-"""The code that waits for the network, in one of its two forms."""
+"""The code that does network I/O. The blocking version is generated from the asyncio version."""

@@ -40,20 +40,20 @@ class Agents:
         return load(AgentRow, (call(self._scope, operation, fields)).body)
 
     def put(self, id: str, **fields: Unpack[opt.AgentWrite]) -> AgentRow:
-        """Can be called at each start of a program: an operator's pause stays."""
+        """Creates or replaces the agent. Safe at each startup: an operator's pause is kept."""
         return self._write("PUT", id, fields)
 
     def patch(self, id: str, **fields: Unpack[opt.AgentWrite]) -> AgentRow:
-        """A merge patch: None resets a field."""
+        """Applies a JSON merge patch. None resets a field."""
         return self._write("PATCH", id, fields)
 
     def delete(self, id: str, **options: Unpack[opt.ConditionsWrite]) -> bool:
-        """False if there was no such agent. Raises Conflict while it has tasks or workers."""
+        """Returns False if the agent is absent. Raises Conflict while it has tasks or workers."""
         operation = build.plain("DELETE", _path_of(id), options, check.CONDITIONS, check.WRITE)
         return call_unless_absent(self._scope, operation, options) is not None
 
     def pause(self, id: str, pause_ms: float, **options: Unpack[opt.ConditionsWrite]) -> AgentRow:
-        """No task starts for this long. Running tasks continue."""
+        """Starts none of the agent's tasks for `pause_ms`. Running tasks continue."""
         check.milliseconds(pause_ms, "pause_ms")
         return self.patch(id, pause_ms=pause_ms, **options)
 
@@ -61,7 +61,7 @@ class Agents:
         return self.pause(id, 0, **options)
 
     def summary(self, id: str, **options: Unpack[opt.ReadOptions]) -> AgentSummary | None:
-        """Why the agent's tasks wait or have failed."""
+        """Returns the agent's queued and failed tasks, grouped by cause."""
         operation = build.get(_path_of(id, "/summary"), options)
         reply = call_unless_absent(self._scope, operation, options)
         return None if reply is None else load_summary(reply.body)
@@ -95,7 +95,8 @@ class Agents:
         path = _path_of(id, f"/{action}")
         newest = {**options, "consistency": "linearizable"}
         agent = call(self._scope, read(_path_of(id)), newest)
-        # Rows have this field from level 3. Earlier releases would ignore the filter of a retry.
+        # Agents have this field from feature level 3. Earlier releases would ignore a retry's
+        # filter.
         if "manual" not in agent.body:
             target = self._scope.cluster.base + path
             message = f"POST {target}: this requires feature level 3; upgrade the cluster"

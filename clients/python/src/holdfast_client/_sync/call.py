@@ -1,5 +1,5 @@
 # Generated from ../_async by scripts/make_sync.py. Do not edit.
-"""One call: its attempts until one is answered, or its deadline."""
+"""Runs one API call: retries it until it gets a final response or its deadline passes."""
 
 from collections.abc import Callable
 from contextlib import closing
@@ -29,7 +29,7 @@ def _attempt(state: Call, operation: Operation, turn: Turn) -> Reply | Failure:
     exchange = Exchange(state.cluster)
     try:
         prepare_token(state)
-        # A request that waits at the node could hold up the very call that it waits for.
+        # Long polls bypass the queue: they could block the very call that they wait for.
         if not operation.is_urgent and operation.wait_ms == 0:
             turn.take(state, operation.queue)
         with closing(exchange):
@@ -40,7 +40,7 @@ def _attempt(state: Call, operation: Operation, turn: Turn) -> Reply | Failure:
             state.note_head()
             body = read_body(exchange, limits)
     except HoldfastError:
-        raise  # The call has ended in its queue.
+        raise  # The call has given up while it was queued.
     except BaseException as error:
         failure = state.note_error(error, exchange.may_be_sent)
         if isinstance(error, FAILURES):
@@ -60,12 +60,12 @@ def _attempts(
             if isinstance(outcome := _attempt(state, operation, turn), Reply):
                 return outcome
             if outcome.may_be_value and (key := operation.item_key) is not None:
-                # A gateway may allow only GET, so a refusal never becomes the outcome of the call.
+                # Fall back to a batch read. A gateway may allow only GET, so ignore its failure.
                 second = _attempt(state, read_items([key]), turn)
                 if isinstance(second, Reply) and names_item(second.body, key):
                     return ItemsReply(second.status, second.headers, second.body)
                 outcome = state.note_missing_headers(outcome)
-            # After a timeout, only the next, longer attempt can show how slow the cluster is.
+            # After a timeout, keep the slot: only the next, longer attempt can measure the delay.
             if not outcome.is_timeout:
                 turn.leave()
             retry_at = state.plan_retry(outcome)
@@ -74,7 +74,8 @@ def _attempts(
             state.check_deadline(outcome)
             operation = renew(began) if renew else operation
     except BaseException as error:
-        if state.may_be_executed and not isinstance(error, Exception):  # The caller has cancelled.
+        # The caller cancelled the call.
+        if state.may_be_executed and not isinstance(error, Exception):
             error.add_note(f"{state.method} {state.path}{state.outcome}")
         raise
     finally:
@@ -87,7 +88,7 @@ def call(
     options: Options,
     renew: Callable[[float], Operation] | None = None,
 ) -> Reply:
-    """`renew` gives the operation for the next attempt, after the one that began at this time."""
+    """Runs the call. Before a retry, `renew(start of failed attempt)` rebuilds the operation."""
     state = Call(scope, operation, options)
     if (hook := scope.cluster.around_request) is None:
         return _attempts(state, operation, renew)

@@ -27,7 +27,7 @@ SEARCH = {
 
 
 class Items:
-    """Keys with values. A value is JSON, or bytes."""
+    """The key-value store. A value is JSON or bytes."""
 
     def __init__(self, scope: Scope) -> None:
         self._scope = scope
@@ -38,8 +38,10 @@ class Items:
             return None
         if isinstance(reply, ItemsReply):
             return next((load(Item, row) for row in reply.body["items"]), None)
-        tag = re.search(r"\d+", reply.headers.get("etag", ""))  # Proxies make it W/"8" or "8-gzip".
-        value = reply.body if "content-type" in reply.headers else b""  # No bytes have no type.
+        # Proxies may send W/"8" or "8-gzip".
+        tag = re.search(r"\d+", reply.headers.get("etag", ""))
+        # An empty value is sent without a Content-Type.
+        value = reply.body if "content-type" in reply.headers else b""
         expires_at = reply.headers.get("holdfast-expires-at")
         revision = int(tag[0]) if tag else 0
         row = {"key": key, "value": value, "revision": revision, "expires_at": expires_at}
@@ -48,7 +50,7 @@ class Items:
     def get_many(
         self, keys: Sequence[str], **options: Unpack[opt.ReadOptions]
     ) -> dict[str, ItemRow]:
-        """The items that exist. They are of one moment if they are at most 500, and 16 MiB."""
+        """Returns the items that exist. Up to 500 keys and 16 MiB are read at one revision."""
         check.list_of(check.key, least=0)(keys, "keys")
         check.keywords(options, check.READ)
         distinct = [*dict.fromkeys(keys)]
@@ -62,7 +64,7 @@ class Items:
         return found
 
     def put(self, key: str, value: Any, **options: Unpack[opt.ItemWrite]) -> ItemRow:
-        """Without `ttl_ms`, the item does not expire."""
+        """Creates or replaces the item. Without `ttl_ms`, it does not expire."""
         operation = build.write_item("PUT", key, value, options, check.WRITE)
         return load(ItemRow, (call(self._scope, operation, options)).body)
 
@@ -72,7 +74,7 @@ class Items:
         return load(ItemRow, (call(self._scope, operation, options)).body)
 
     def delete(self, key: str, **options: Unpack[opt.ConditionsWrite]) -> bool:
-        """False if there was no such item."""
+        """Deletes the item. Returns False if it did not exist."""
         operation = build.plain(
             "DELETE", build.item_path(key), options, check.CONDITIONS, check.WRITE
         )
@@ -93,7 +95,7 @@ class Items:
                 return total
 
     def touch(self, key: str, **options: Unpack[opt.ExpiryCall]) -> None:
-        """Restarts the time until the item expires."""
+        """Restarts the item's TTL."""
         call(self._scope, build.touch_item(key, options, check.CALL), options)
 
     def add(self, key: str, amount: int, **options: Unpack[opt.ItemWrite]) -> int:
@@ -104,7 +106,7 @@ class Items:
     def search(
         self, *, prefix: str, field: str, vector: Vector, **options: Unpack[opt.ItemSearch]
     ) -> FoundItems:
-        """The items below `prefix` whose member `field` is nearest to `vector`."""
+        """Returns the items under `prefix` whose JSON member `field` is nearest to `vector`."""
         check.text(prefix, "prefix")
         check.text(field, "field")
         check.keywords(options, SEARCH, check.READ)
@@ -116,5 +118,5 @@ class Items:
         return FoundItems(items, found["scanned"], found["skipped"])
 
     def list(self, **filters: Unpack[opt.ItemFilters]) -> Rows[ItemRow]:
-        """In the byte order of the keys."""
+        """Lists the items in the byte order of their keys."""
         return Rows(self._scope, "items", ItemRow, filters, FILTERS)

@@ -31,10 +31,11 @@ RELEASE_MS = 5000
 def _take(
     scope: Scope, key: str, ttl_ms: float, affinity: Affinity, end: float
 ) -> tuple[Lock, float]:
-    """Returns the lock, and when its last call began, because a replayed response is that old."""
+    """Returns the lock, and the start of its last call: a replayed response may be that old."""
     options = {"ttl_ms": ttl_ms, "if_none_match": "*"}
     operation = build.write_item("PUT", key, socket.gethostname(), options, {})
-    # This request opens the connection for the release, but must not delay others in their queue.
+    # Use a reserved connection, which the release can reuse. Do not use the "locks" queue, where
+    # this request would delay renewals and releases.
     operation = replace(operation, affinity=affinity)
     backoff = Backoff()
     while True:
@@ -58,7 +59,7 @@ def _release(scope: Scope, lock: Lock, affinity: Affinity) -> None:
     operation = replace(operation, queue="locks", affinity=affinity)
     options = {"deadline_ms": min(RELEASE_MS, scope.cluster.deadline_ms)}
     try:
-        # Without the task's fence: a handler that has lost its task still gives the lock back.
+        # Omit the task's fence, so that a handler that has lost its task still releases the lock.
         call(Scope(scope.cluster), operation, options)
     except HoldfastError as error:
         if error.status not in (404, 412):

@@ -11,7 +11,7 @@ from .call import call
 
 
 class Rows(Generic[Row]):
-    """All rows that match, read page by page while they are used. `limit` is a page's size."""
+    """Iterates over all matching rows, and fetches pages on demand. `limit` is the page size."""
 
     def __init__(
         self,
@@ -30,7 +30,7 @@ class Rows(Generic[Row]):
         self._is_wanted = is_wanted
 
     def page(self, cursor: str | None = None) -> Page[Row]:
-        """The first page, or the one for the `next_cursor` of another."""
+        """Returns the first page, or the next one if given a page's `next_cursor`."""
         check.keywords({"cursor": cursor}, {"cursor": check.text})
         query = {name: value for name, value in self._options.items() if name not in check.READ}
         operation = read(self._path, **query, cursor=cursor)
@@ -53,7 +53,7 @@ class Rows(Generic[Row]):
                 return
 
     def to_list(self, most: int | None = None) -> list[Row]:
-        """All rows, or the first `most`."""
+        """Returns all rows, or only the first `most` rows."""
         check.keywords({"most": most}, {"most": check.integer()})
         page = self.page()
         rows = page.items

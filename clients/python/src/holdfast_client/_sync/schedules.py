@@ -11,13 +11,16 @@ from .rows import Rows
 
 
 class Schedules:
-    """Each schedule creates a task whenever its time has come."""
+    """A schedule creates a task at each time that matches its cron expression."""
 
     def __init__(self, scope: Scope) -> None:
         self._scope = scope
 
     def put(self, id: str, **fields: Unpack[opt.SchedulePut]) -> Schedule:
-        """Can be called at each start of a program: the next time and an operator's pause stay."""
+        """Creates or replaces the schedule.
+
+        Safe at each startup: the next run time and an operator's pause are kept.
+        """
         reply = call(self._scope, build.write_schedule("PUT", id, fields), fields)
         return load(Schedule, reply.body)
 
@@ -31,7 +34,7 @@ class Schedules:
         return load(Schedule, reply.body)
 
     def delete(self, id: str, **options: Unpack[opt.ConditionsWrite]) -> bool:
-        """False if there was no such schedule. Its tasks stay."""
+        """Deletes the schedule, but not its tasks. Returns False if it did not exist."""
         path = build.schedule_path(id)
         operation = build.plain("DELETE", path, options, check.CONDITIONS, check.WRITE)
         return call_unless_absent(self._scope, operation, options) is not None

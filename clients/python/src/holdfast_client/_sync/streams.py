@@ -1,5 +1,5 @@
 # Generated from ../_async by scripts/make_sync.py. Do not edit.
-"""Streams, which continue at the next endpoint whenever they end."""
+"""Server-sent event streams. When a connection ends, the stream resumes at the next endpoint."""
 
 from collections.abc import Generator, Mapping
 from contextlib import closing, suppress
@@ -19,8 +19,8 @@ from .._time import Backoff, has_passed, now
 from .call import read_body
 from .rows import Rows
 
-TURN_MS = 10  # After a late timer, what has arrived meanwhile is read within this time.
-SHORTEST_MS = 5000  # A stream that ends sooner is a failed attempt, so that reconnecting pauses.
+TURN_MS = 10  # After a late timeout, the extra time to read data that arrived in the meantime.
+SHORTEST_MS = 5000  # A stream that ends sooner counts as a failure, so reconnects back off.
 
 
 def _open(attempts: Attempts, exchange: Exchange, request: Request) -> Failure | None:
@@ -52,7 +52,7 @@ def _next_piece(exchange: Exchange, limits: TimeLimits) -> bytes | None:
 def _read(
     cluster: Cluster, exchange: Exchange, parser: FrameParser, silence: SilenceLimit
 ) -> list[Any] | str:
-    """The next frames, or why the stream has ended."""
+    """Returns the next frames, or a string with the reason why the stream ended."""
     limit_ms = silence.for_read(parser.heartbeat_ms)
     # A slow cluster also sends its heartbeats late, and a new connection would add to its load.
     limits = TimeLimits(limit_ms, patience_ms=cluster.response_times.patience_ms)
@@ -72,8 +72,8 @@ def batches(
     """Yields the frames that have arrived together, and None when a connection has ended."""
     attempts = Attempts(cluster, read(path))
     last_id = None
-    knows_query = True  # Nodes of format 2 take only the header, which a proxy may remove.
-    knows_heartbeat = True  # Nodes up to 0.6.0 reject the parameter.
+    knows_query = True  # Early nodes (format 2) accept only the header, which proxies may drop.
+    knows_heartbeat = True  # Nodes up to 0.6.0 reject `heartbeat_ms`.
     silence = SilenceLimit()
     while True:
         headers = {"accept": "text/event-stream"} | ({"last-event-id": last_id} if last_id else {})
@@ -130,7 +130,7 @@ def view(
         try:
             after_seq = 0
             if last is not None:
-                most = max(last, 1)  # The newest event says where to follow from.
+                most = max(last, 1)  # The newest event is needed for the stream's start position.
                 options = {"order": "desc", "limit": min(most, 500)}
                 newest = Rows(Scope(cluster), path, Event, options, {}).to_list(most)
                 after_seq = newest[0].seq if newest else 0
@@ -145,7 +145,7 @@ def view(
                     yield snapshot
         except HoldfastError as error:
             if tasks is not None and error.problem.get("field") == "tasks":
-                tasks = None  # An early release begins with only the newest task.
+                tasks = None  # Early releases reject `tasks`, and send only the newest task.
                 continue
             if is_absence(error):
                 if snapshot != Snapshot():
@@ -153,4 +153,4 @@ def view(
                 snapshot, last = Snapshot(), None
             if is_refusal(error) and not (is_absence(error) and error.status == 404):
                 raise
-            sleep_until(now() + backoff.next())  # The session may be created yet.
+            sleep_until(now() + backoff.next())  # The session may still be created.

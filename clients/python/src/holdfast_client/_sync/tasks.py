@@ -37,7 +37,7 @@ def _is_of_handler(record: StepRecord) -> bool:
 
 
 class Tasks:
-    """Work for agents."""
+    """A task is a unit of work in an agent's queue."""
 
     def __init__(self, scope: Scope) -> None:
         self._scope = scope
@@ -49,7 +49,7 @@ class Tasks:
     def create_many(
         self, tasks: Sequence[opt.NewTask], **options: Unpack[opt.WriteOptions]
     ) -> builtins.list[TaskRow]:
-        """Up to 256 tasks: all or none."""
+        """Creates up to 256 tasks atomically."""
         reply = call(self._scope, build.create_tasks(tasks, options, check.WRITE), options)
         return [load(TaskRow, row) for row in reply.body["items"]]
 
@@ -59,7 +59,7 @@ class Tasks:
         return None if reply is None else load(TaskRow, reply.body)
 
     def list(self, **filters: Unpack[opt.TaskFilters]) -> Rows[TaskRow]:
-        """Newest first, unless `order` is "asc"."""
+        """Lists the tasks, newest first unless `order` is "asc"."""
         return Rows(self._scope, "tasks", TaskRow, filters, FILTERS)
 
     def wait(
@@ -72,8 +72,8 @@ class Tasks:
         began = now()
         end = began + wait_ms
         while True:
-            # A frozen node is noticed only after `part_ms`. So that starts small, and grows to keep
-            # long waits cheap.
+            # A frozen node is noticed only after `part_ms`, the length of one long poll. So
+            # `part_ms` starts small, and grows to keep long waits cheap.
             most_ms = min(max(end - now(), 0), LONGEST_WAIT_MS)
             part_ms = math.ceil(min(max((now() - began) / 2, SHORTEST_WAIT_MS), most_ms))
             operation = replace(read(path, wait_ms=part_ms), wait_ms=part_ms, extension_ms=most_ms)
@@ -87,13 +87,13 @@ class Tasks:
         return load(TaskRow, (call(self._scope, operation, options)).body)
 
     def cancel(self, id: str, **options: Unpack[opt.ConditionsWrite]) -> TaskRow:
-        """A queued task ends at once. The handler of a running one is told to stop."""
+        """Cancels the task: at once if it is queued, or else by asking its handler to stop."""
         return self._change(id, "cancel", options)
 
     def retry(
         self, id: str, *, now: bool = False, **options: Unpack[opt.ConditionsWrite]
     ) -> TaskRow:
-        """Queues a failed or cancelled task again. With `now`, a queued one skips its back-off."""
+        """Requeues a failed or cancelled task. With `now`, a queued task skips its back-off."""
         check.boolean(now, "now")
         if not now:
             return self._change(id, "retry", options)
@@ -104,12 +104,12 @@ class Tasks:
     def signal(
         self, id: str, name: str, value: Any = None, **options: Unpack[opt.WriteOptions]
     ) -> StepRecord:
-        """Answers the task's wait with this name, even before it begins. Only the first counts."""
+        """Signals the task's wait `name`, even before the wait begins. The first signal wins."""
         operation = build.signal(id, name, value, options, check.WRITE)
         return load(StepRecord, (call(self._scope, operation, options)).body)
 
     def steps(self, id: str, **filters: Unpack[opt.StepFilters]) -> Rows[StepRecord]:
-        """The task's stored steps and waits, by kind and name, without the library's own."""
+        """Lists the task's stored steps and waits by kind and name, except internal records."""
         path = f"{build.path_of('tasks', id)}/steps"
         return Rows(self._scope, path, StepRecord, filters, STEP_FILTERS, _is_of_handler)
 
@@ -121,9 +121,9 @@ class Tasks:
         effects: Callable[[Operations], object] | None = None,
         **options: Unpack[opt.CallOptions],
     ) -> TaskRow:
-        """Completes a queued task for a person. Of two who decide, the second gets Fenced.
+        """Completes a queued task with a person's decision. A second decision raises Fenced.
 
-        `effects` collects operations that are executed with the decision, or not at all.
+        `effects` collects operations that commit atomically with the decision.
         """
         path = build.path_of("tasks", id)
         check.json(result, "result")
