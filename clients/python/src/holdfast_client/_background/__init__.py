@@ -1,1 +1,1 @@
-"""What runs in the background thread: polls, drafts and renewals of locks."""
+"""The code that runs in the background thread: worker polls, drafts and lock renewals."""

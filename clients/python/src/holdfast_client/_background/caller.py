@@ -21,7 +21,7 @@ IDLE_S = 10
 
 
 class _Pool:
-    """Starts a thread if none is idle. Unlike ThreadPoolExecutor, it does not delay an exit."""
+    """A thread pool that grows on demand. Unlike ThreadPoolExecutor, it does not delay exit."""
 
     def __init__(self) -> None:
         self._jobs: queue.SimpleQueue[Callable[[], None]] = queue.SimpleQueue()
@@ -37,23 +37,23 @@ class _Pool:
             try:
                 self._jobs.get(timeout=IDLE_S)()
             except queue.Empty:
-                if self._idle.acquire(blocking=False):  # Otherwise, a job is on its way.
+                if self._idle.acquire(blocking=False):  # Otherwise, submit() is about to add a job.
                     return
             else:
                 self._idle.release()
 
 
-_pools: dict[int, _Pool] = {}  # By process: a fork copies no thread.
+_pools: dict[int, _Pool] = {}  # By pid, because threads do not survive a fork.
 
 
 class Caller:
-    """The code that creates this object."""
+    """Captures the context variables of the code that creates it, for later calls."""
 
     def __init__(self) -> None:
         self._context = contextvars.copy_context()
 
     def call(self, function: Callable[[], Result]) -> asyncio.Future[Result]:
-        """For the background thread."""
+        """Runs `function` in the captured context. Called from the background thread."""
         future: Future[Result] = Future()
 
         def job() -> None:

@@ -1,6 +1,6 @@
-"""What a child's row means for its parent, and how the parent makes that final.
+"""Derives a child task's outcome from its row, and ends children to make the outcome final.
 
-docs/steps.md has the table.
+docs/steps.md has the table of outcomes.
 """
 
 import asyncio
@@ -23,19 +23,22 @@ MOST_OPERATIONS = 256
 REQUESTS_AT_ONCE = 64
 
 DEEPEST_RESULT = 58
-"""The levels of nesting that a child's result may have, so that a request can copy it."""
+"""The maximum nesting of a child's result, so that it still fits inside the parent's request."""
 
 EFFECTS_KEPT = {"type": "effects-kept", "message": "the handler returned after its cancellation"}
-"""A child sends this with its effects. It stays `cancelled`, and its `attempts` keep the type."""
+"""A cancelled child commits its effects with this error, whose type stays in its `attempts`."""
 
 Item = TypeVar("Item")
 Result = TypeVar("Result")
 
 
 def status_of(child: TaskRow | None, wait_end: datetime | None) -> str | None:
-    """None if the child has to finish, or to start again. `wait_end` is None for an open wait."""
+    """The child's status, or None if it must finish or restart first.
+
+    `wait_end` is when the parent's wait ended, or None if the wait is still open.
+    """
     if child is None:
-        return "cancelled"  # It was erased.
+        return "cancelled"  # The child was erased.
     if child.ended_at is None:
         return None
     if child.status != "cancelled":
@@ -48,7 +51,7 @@ def status_of(child: TaskRow | None, wait_end: datetime | None) -> str | None:
 
 
 def may_have_descendants(row: TaskRow) -> bool:
-    """Only a task that has succeeded has surely ended its grandchildren."""
+    """Only a task that has succeeded is known to have ended all its grandchildren."""
     return bool(row.children or (row.status != "succeeded" and row.steps))
 
 
@@ -75,9 +78,9 @@ async def children_of(
 
 
 async def _end_at_once(scope: Scope, rows: list[TaskRow]) -> None:
-    """A cancellation alone would give a running task 30 s to commit.
+    """Cancels the tasks, and releases running ones, which would otherwise have 30 s to commit.
 
-    A task that has changed since `rows` is left out.
+    Skips any task that has changed since `rows` was read.
     """
 
     async def send(operations: list[Operation]) -> None:
@@ -112,7 +115,7 @@ async def end_children(scope: Scope, id: str, ids: Sequence[str] | None = None) 
 
 
 async def end_descendants(scope: Scope, ids: list[str]) -> None:
-    """Of finished tasks. It goes from the top down, so that no task restarts another."""
+    """Ends the descendants of finished tasks, top down, so that no parent restarts its child."""
     while ids:
         found = await for_each(partial(end_children, scope), ids)
         ids = [id for children in found for id in children]

@@ -1,4 +1,4 @@
-"""Child tasks. Their rows are the truth: waking the parent carries nothing, and may repeat."""
+"""Child tasks. Outcomes come from their rows: a parent's wake-up has no data, and may repeat."""
 
 import math
 from collections import deque
@@ -27,7 +27,7 @@ TASK_BYTES = 32 << 20
 Store = Callable[[str, Any, list[Operation]], Awaitable[Any]]
 """Commits a step's value and effects, and returns the stored value."""
 Entry = dict[str, Any]
-"""An outcome as it is stored."""
+"""A child's outcome in its stored JSON form."""
 
 
 def _omitted(reason: str) -> check.Rule:
@@ -91,7 +91,7 @@ class Children:
         return {"key": key, "count": len(children)}, step.effects._seal()
 
     async def collect(self, store: Store) -> list[ChildOutcome] | None:
-        """For the background thread. None if the parent has to wait."""
+        """Returns the outcomes, or None if the parent must wait. Runs in the background thread."""
         if self._creation is None:
             value = self._history.outcomes.pop(self._name).result
         else:
@@ -105,7 +105,7 @@ class Children:
                 raise InvalidArgument("name", problem)
 
     async def _copy(self, store: Store, key: str, count: int) -> list[ChildOutcome] | None:
-        """Outcomes become steps, so that a later retry of a child cannot change a replay."""
+        """Stores the outcomes as steps, so that retrying a child cannot change a later replay."""
         stored: list[Entry] = []
         unstored: deque[Entry] | None = None
         while len(stored) < count:
@@ -125,7 +125,7 @@ class Children:
         return [load(ChildOutcome, entry) for entry in stored]
 
     async def _read(self, ids: list[str]) -> deque[Entry] | None:
-        """Final outcomes: nothing of these children can commit afterwards. None: wait for them."""
+        """Returns final outcomes, after which the children cannot commit, or None to wait."""
         scope, parent = self._run.scope, self._run.row.id
         if self._wait_end is not None:
             await child_rows.end_children(scope, parent, ids)
@@ -145,7 +145,7 @@ class Children:
             await child_rows.end_descendants(scope, parents)
             return deque(entries.values())
         if self._wait_end is not None:
-            return await self._read(ids)  # Somebody has just retried a child.
+            return await self._read(ids)  # A child was retried in the meantime.
         await child_rows.for_each(self._retry, stopped)
         return None
 

@@ -1,7 +1,7 @@
-"""Stores the effects and ends of a worker's tasks, several tasks in one transaction.
+"""Commits the effects and outcomes of a worker's tasks, batching several tasks per transaction.
 
 If a shared transaction fails, its tasks are sent again. That is safe even if it was executed: each
-task's effects come with its end, which a transaction accepts only once.
+task's effects are sent with its outcome, which the cluster accepts only once.
 """
 
 import asyncio
@@ -18,12 +18,12 @@ from . import thread
 FOREVER = {"deadline_ms": math.inf}
 SHARED_OPERATIONS = 256
 SHARED_BYTES = 256 << 10  # This also keeps a transaction below its limit on new tasks.
-MOST_GROUPS = 4  # In flight. Further tasks wait, and form larger groups.
+MOST_GROUPS = 4  # Shared transactions in flight. Further tasks wait, and form larger groups.
 MOST_ALONE = 32
 
 
 def resolve(is_stored: asyncio.Future[bool], value: bool) -> None:
-    if not is_stored.done():  # A worker that closes cancels it.
+    if not is_stored.done():  # Closing the worker cancels the future.
         is_stored.set_result(value)
 
 
@@ -33,7 +33,10 @@ def _resource_of(operation: Operation) -> str:
 
 
 def _is_exclusive(operation: Operation) -> bool:
-    """Only unconditional appends, additions, touches and new tasks do not depend on revisions."""
+    """Whether the operation may depend on its resource's revision, and so cannot share it.
+
+    Only unconditional appends, additions, touches and new tasks do not.
+    """
     is_plain_post = operation.method == "POST" and not operation.headers
     return not is_plain_post or operation.path.startswith("tasks/")
 
@@ -43,7 +46,7 @@ class _Commit:
     operations: list[Operation]
     size: int
     is_stored: asyncio.Future[bool] = field(default_factory=asyncio.Future)
-    """False: it has to be sent alone."""
+    """Resolves to False if the commit must be resent in its own request."""
     was_regrouped: bool = False
 
 
@@ -60,7 +63,7 @@ class _Group:
         return count <= SHARED_OPERATIONS and self._size + commit.size <= SHARED_BYTES
 
     def add(self, commit: _Commit) -> bool:
-        """False if it conflicts with another task: a transaction's writes share one revision."""
+        """Adds the commit, or returns False on a conflict: the group's writes share a revision."""
         touched = set(map(_resource_of, commit.operations))
         exclusive = set(map(_resource_of, filter(_is_exclusive, commit.operations)))
         if touched & self._exclusive or exclusive & self._touched:
@@ -80,7 +83,7 @@ class _Group:
 
 
 class Commits:
-    """All methods are for the background thread."""
+    """Batches a worker's commits. All methods must be called in the background thread."""
 
     def __init__(self, scope: Scope) -> None:
         self._scope = scope
@@ -89,7 +92,7 @@ class Commits:
         self._turns = asyncio.Semaphore(MOST_ALONE)
 
     async def send(self, operations: list[Operation]) -> None:
-        """Raises only an error that these operations have received alone."""
+        """Commits the operations. Never raises another commit's error from a shared transaction."""
         size = sum(len(each.path) + len(each.body or b"") for each in operations)
         if len(operations) <= SHARED_OPERATIONS and size <= SHARED_BYTES:
             self._queue.append(commit := _Commit(operations, size))
@@ -127,7 +130,7 @@ class Commits:
                     resolve(commit.is_stored, True)
 
     def _note_failure(self, group: _Group, error: Exception) -> None:
-        """Tasks are regrouped only once, or many refusals would take quadratic time."""
+        """Resends a failed group. Regroups each commit only once, to avoid quadratic time."""
         if len(group.commits) == 1:
             group.commits[0].is_stored.set_exception(error)
             return

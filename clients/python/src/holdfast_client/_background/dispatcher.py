@@ -1,4 +1,4 @@
-"""Gives the tasks of a worker's registrations to its handlers, and closes the worker."""
+"""Dispatches the tasks that a worker has polled to its handlers, and shuts the worker down."""
 
 import asyncio
 import math
@@ -23,18 +23,19 @@ from .run import Run, StopReason
 from .steps import GRACE_S
 from .suspects import SUSPECT_DELAY_MS, Suspects
 
-LONGEST_START_MS = 10  # How long a poll waits for the handlers that the last one has brought.
-# After the grace period: for the ends that are under way, and for all that is left.
+LONGEST_START_MS = 10  # How long the next poll waits for the previous poll's handlers to start.
+# Time limits after the grace period: for outcomes in flight, and for the whole shutdown.
 LAST_ENDS_MS = 2500
 LEAVE_MS = 5000
-# After this part of the grace period, no new step begins. Until then, short handlers finish.
+# After this fraction of the grace period, no new step starts. Until then, short handlers can
+# finish.
 STEPS_SHARE_OF_GRACE = 0.1
-# How long a handler may take to return after it was told to stop, before the worker warns.
+# By stop reason: how long a stopped handler may keep running before the worker logs a warning.
 STUCK_AFTER_S = {"lost": 5, "cancelled": 30, "ended": GRACE_S}
 
 
 class Dispatcher:
-    """Serves once. All methods but _post_return() are for the background thread."""
+    """Can serve only once. All methods except _post_return() run in the background thread."""
 
     def __init__(
         self, cluster: Cluster, settings: WorkerSettings, handlers: LoopHandlers | ThreadHandlers
@@ -69,7 +70,7 @@ class Dispatcher:
         self.close()
 
     async def serve(self) -> None:
-        """Until it is closed. Raises the error with which the cluster refuses the worker."""
+        """Runs until the worker is closed. Raises the error if the cluster rejects the worker."""
         errors: dict[Registration, Exception] = {}
 
         async def poll(registration: Registration) -> None:
@@ -91,7 +92,7 @@ class Dispatcher:
         self.is_closing = True
         for registration in registrations:
             registration.stop_all("shutdown" if refusal is None else "lost")
-        # Deleting an instance needs the epoch of a registration that is under way.
+        # Wait for registrations in flight, because deleting an instance requires its epoch.
         await self._wait(
             lambda: all(each.epoch is not None or each in errors for each in registrations),
             LAST_ENDS_MS,
@@ -110,7 +111,7 @@ class Dispatcher:
             raise refusal
 
     def _new_registrations(self) -> list[Registration]:
-        """As few as can hold the worker's tasks, with equal shares."""
+        """Splits the worker's capacity evenly among as few registrations as possible."""
         host = re.sub(r"[^\w.-]", "-", socket.gethostname(), flags=re.ASCII)[:100]
         name = f"{host}-{os.urandom(6).hex()}"
         capacity = self.settings.concurrency + self.settings.prefetch
@@ -166,7 +167,7 @@ class Dispatcher:
             if is_suspect:
                 await self.suspects.wait_for_releases()
         finally:
-            if run in self._preparing:  # Otherwise it was released.
+            if run in self._preparing:  # Otherwise, the run was released.
                 self._waiting[run], _ = self._preparing.pop(run)
                 self._start_waiting()
 
@@ -174,7 +175,7 @@ class Dispatcher:
         return now() >= self._last_step_at
 
     async def start_accepted(self) -> None:
-        """Lets the handlers begin, so that the next poll can complete those that return at once."""
+        """Starts the handlers, and waits briefly so that the next poll can complete fast ones."""
         self._start_waiting()
         have_begun = asyncio.Event()
         self._handlers.after_launches(lambda: thread.soon(have_begun.set))
@@ -195,7 +196,7 @@ class Dispatcher:
             self._handlers.launch([*started], self._post_return)
 
     def _release(self, run: Run) -> None:
-        """Gives back a run that is being prepared, or waits for a slot."""
+        """Releases the task of a run that is being prepared or is waiting for a slot."""
         if run in self._preparing:
             registration, preparation = self._preparing.pop(run)
             preparation.cancel()
@@ -210,14 +211,14 @@ class Dispatcher:
         return self._end(run, registration, Outcome(error=Release(delay_ms)))
 
     def _post_return(self, run: Run, outcome: Outcome) -> None:
-        """Handlers that return together wake the background thread once."""
+        """Queues a handler's outcome. Simultaneous returns wake the background thread once."""
         self._returns.append((run, outcome))
         if not self._is_woken:
             self._is_woken = True
             thread.soon(self._on_returns)
 
     def _on_returns(self) -> None:
-        self._is_woken = False  # Before the queue is read, so that no return is missed.
+        self._is_woken = False  # Cleared before the queue is read, so that no return is missed.
         while self._returns:
             self._on_return(*self._returns.popleft())
         self._start_waiting()
@@ -237,7 +238,7 @@ class Dispatcher:
         registration.active.remove(run)
         if (timer := self._stuck_timers.pop(run, None)) is not None:
             timer.cancel()
-        if run.has_returned:  # It was overdue.
+        if run.has_returned:  # _end_overdue() has already ended the run.
             self.changed.set()
         else:
             self._end(run, registration, outcome)
@@ -256,7 +257,7 @@ class Dispatcher:
         return ending
 
     def _end_overdue(self, run: Run) -> None:
-        """The handler keeps its slot until it returns."""
+        """Ends a run whose handler is overdue. The handler keeps its slot until it returns."""
         self._warn_stuck(run, "ended")
         self._end(run, self._running[run], Outcome())
         if run.interrupt is not None and not run.is_interrupted:

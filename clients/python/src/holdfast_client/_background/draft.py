@@ -1,4 +1,4 @@
-"""A draft as its application sees it."""
+"""The application's interface to a draft."""
 
 import json
 from typing import Any
@@ -14,14 +14,14 @@ from .draft_sender import sender_of
 
 
 class DraftWriter:
-    """Shows the parts of an event to followers. It never makes its caller wait or fail."""
+    """Streams an unfinished event's parts to followers. Never blocks or fails its caller."""
 
     def __init__(self, scope: Scope, session_path: str, session_epoch: int | None) -> None:
         check.keywords({"session_epoch": session_epoch}, check.SESSION_CONDITIONS)
         self.id = new_id()
         """Give the event this id, so that it replaces the draft."""
         self.parts: list[Any] = []
-        """All that were added, whether or not they were sent."""
+        """All parts that were added, whether or not they were sent."""
         self._events_path = f"{session_path}/events"
         self._buffer = DraftBuffer(scope, session_path, self.id, session_epoch)
 
@@ -46,7 +46,7 @@ class DraftWriter:
                 (sender.schedule if buffer.was_sent else sender.begin)(buffer)
 
     def stop(self) -> None:
-        """Sends nothing more. A worker does that before it appends the effects of its task."""
+        """Stops sending parts. A worker calls this before it commits the task's effects."""
         self._buffer.is_stopped = True
 
     def _is_replaced_by(self, effect: Operation) -> bool:

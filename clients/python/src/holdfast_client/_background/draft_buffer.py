@@ -12,7 +12,7 @@ from .._time import Backoff
 
 
 class DraftBuffer:
-    """Any thread adds parts or stops the draft. The rest is for the background thread."""
+    """Any thread may add parts or stop the draft. All other use is in the background thread."""
 
     def __init__(self, scope: Scope, session_path: str, id: str, session_epoch: int | None) -> None:
         self.scope = scope
@@ -26,7 +26,7 @@ class DraftBuffer:
         self.was_sent = False
         self.goes_alone = False
         self.token: object = self if scope.cluster.has_token_function else None
-        """Drafts with equal tokens share requests. The draft itself while it is unknown."""
+        """Drafts with equal tokens share requests. Until the token is known, this is `self`."""
         self.confirmed = 0
         """How many parts the nodes have."""
         self.backoff: Backoff | None = None
@@ -54,12 +54,12 @@ class DraftBuffer:
 
 @dataclass(slots=True)
 class Update:
-    """One draft's share of a request."""
+    """One draft's new parts, or its end, in a request."""
 
     draft: DraftBuffer
     members: bytes
     count: int
-    """How many parts the draft has afterwards. 0 ends it."""
+    """The draft's number of parts after this update. 0 ends the draft."""
 
     @property
     def is_wanted(self) -> bool:
@@ -78,7 +78,7 @@ class Update:
     def note_refusal(self, problem: Mapping[str, Any], reason: object) -> None:
         draft = self.draft
         if self.count == 0:
-            if problem.get("type") != "fenced":  # Otherwise it has ended with its epoch.
+            if problem.get("type") != "fenced":  # A fenced draft has already ended with its epoch.
                 logger.warning("a draft was not ended: %s", reason)
         elif problem.get("type") == "draft-conflict":
             draft.confirmed = problem["parts"] if problem["parts"] <= len(draft.parts) else 0

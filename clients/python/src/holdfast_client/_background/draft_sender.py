@@ -1,8 +1,8 @@
 """Sends the new parts of all drafts of one client, in few requests.
 
 A draft with new parts waits for the next tick, then for a free request, then for the response. It
-is in only one of these places, so its updates stay in order. Somebody is waiting for a draft's
-first parts, so they need no tick, and go before the others.
+is in only one of these states, so its updates stay in order. A user is waiting for a draft's
+first parts, so they skip the tick and go to the front of the queue.
 
 Only drafts with the same token share a request. A request that waits for its token or for a retry
 counts only against the limit of that token, so that other tokens continue.
@@ -34,7 +34,7 @@ USUAL_LATENESS_MS = 2
 LONGEST_INTERVAL_MS = 500
 MOST_REQUESTS = 16
 BATCH_DRAFTS = 256
-BATCH_BYTES = 256 << 10  # Without the ids. Many proxies accept only 1 MiB.
+BATCH_BYTES = 256 << 10  # Excludes the ids. Many proxies accept only 1 MiB.
 
 
 def sender_of(cluster: Cluster) -> "DraftSender":
@@ -43,7 +43,7 @@ def sender_of(cluster: Cluster) -> "DraftSender":
 
 
 class DraftSender:
-    """Any thread may call begin() and schedule(). The rest is for the background thread."""
+    """Any thread may call begin() and schedule(). Other methods run in the background thread."""
 
     def __init__(self) -> None:
         self._scheduled: deque[DraftBuffer] = deque()  # Waiting for the next tick.
@@ -52,9 +52,10 @@ class DraftSender:
         self._due: dict[object, deque[DraftBuffer]] = {}  # Waiting for a free request, by token.
         self._is_awake = False
         self._timer: asyncio.TimerHandle | None = None
-        self._lateness_ms = 0.0  # A moving average.
-        self._requests: Counter[object] = Counter()  # By token.
-        self._active: set[object] = set()  # One object for each request that does not wait.
+        self._lateness_ms = 0.0  # The moving average of the ticks' lateness.
+        self._requests: Counter[object] = Counter()  # Requests in flight, by token.
+        # One object per request that is not waiting for its token or a retry.
+        self._active: set[object] = set()
         self._batches_from = -math.inf
 
     def begin(self, draft: DraftBuffer) -> None:
@@ -64,7 +65,7 @@ class DraftSender:
             thread.soon(self._send_beginnings)
 
     def schedule(self, draft: DraftBuffer) -> None:
-        """Wakes the background thread only if no tick is coming."""
+        """Queues the draft for the next tick. Wakes the background thread if no tick is pending."""
         self._scheduled.append(draft)
         if not self._is_awake:
             self._is_awake = True
@@ -79,7 +80,7 @@ class DraftSender:
                 self.schedule(draft)
 
     def _send_beginnings(self) -> None:
-        self._is_beginning = False  # Before the queue is read, so that no begin() is missed.
+        self._is_beginning = False  # Cleared before the queue is read, so no begin() is missed.
         drafts = [self._beginning.popleft() for _ in range(len(self._beginning))]
         if self._timer is None:
             self._scheduled.extend(drafts)
@@ -95,7 +96,7 @@ class DraftSender:
 
     def _tick(self, due_at: float) -> None:
         self._timer = None
-        self._is_awake = False  # Before the queue is read, so that no schedule() is missed.
+        self._is_awake = False  # Cleared before the queue is read, so no schedule() is missed.
         if not self._scheduled:
             return
         self._is_awake = True
@@ -131,7 +132,7 @@ class DraftSender:
         self._start_requests()
 
     def _start_requests(self) -> None:
-        """The tokens take turns."""
+        """Starts as many requests as the limits allow, round-robin across the tokens."""
         while len(self._active) < MOST_REQUESTS:
             free = (each for each in self._due if self._requests[each] < MOST_REQUESTS)
             if (token := next(free, self)) is self:
@@ -231,7 +232,7 @@ class DraftSender:
             self._note_result(update, result)
 
     def _send_separately(self, updates: list[Update], *, is_route_served: bool) -> None:
-        """The batch has failed as a whole. If a draft fails alone too, it reports the cause."""
+        """Resends a failed batch's drafts one by one. A draft that fails again logs the cause."""
         if not is_route_served:  # An earlier release or a proxy does not serve the route.
             self._batches_from = now() + UPGRADE_CHECK_MS
         for update in reversed(updates):

@@ -12,7 +12,7 @@ Error = TypeVar("Error", bound=BaseException)
 
 
 class Fail(Exception):
-    """Raised by a handler to fail its task without a further attempt, or with a delay."""
+    """Raised by a handler to fail its task, optionally without a retry or with a retry delay."""
 
     def __init__(
         self, message: str = "", *, retry: bool = True, delay_ms: float | None = None
@@ -54,7 +54,7 @@ class Outcome:
     result: Any = None
     error: BaseException | None = None
     is_final: bool = False
-    """The error fails the task without a retry."""
+    """If True, the error fails the task without a retry."""
 
 
 @dataclass(frozen=True)
@@ -62,11 +62,11 @@ class Suspension:
     name: str
     timeout_ms: float
     children: bool | None = None
-    """The task also wakes when its children have finished."""
+    """If True, the task also wakes when its children have finished."""
 
 
 def find_error(error: BaseException, kind: type[Error]) -> Error | None:
-    """The error if it is of this class, or the first such member of an exception group."""
+    """Returns `error` if it is a `kind`, or else the first such member of an exception group."""
     if isinstance(error, kind):
         return error
     members = error.exceptions if isinstance(error, BaseExceptionGroup) else ()
@@ -74,7 +74,7 @@ def find_error(error: BaseException, kind: type[Error]) -> Error | None:
 
 
 def outcome_of_refusal(subject: str, error: HoldfastError) -> Outcome:
-    """Adds the name of the step or wait, and the remedy, to the error."""
+    """Turns a rejected step or wait into an outcome whose error names it and any remedy."""
     is_full, remedy = error.type == "steps-full", ""
     if is_full:
         remedy = "; continue in a new task"

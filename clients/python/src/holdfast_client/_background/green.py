@@ -18,7 +18,7 @@ def is_patched() -> bool:
 
 
 def keep_hub_alive(future: Future[Any]) -> None:
-    """Without a timer, gevent raises LoopExit when all greenlets wait for another thread."""
+    """Runs a timer until `future` is done, or gevent would raise LoopExit while greenlets wait."""
 
     def watch() -> None:
         while not future.done():
@@ -49,7 +49,7 @@ class _Loop(asyncio.SelectorEventLoop):
 
 
 def start_loop() -> asyncio.AbstractEventLoop:
-    """Runs a loop in a native thread. Its selector belongs to the thread that creates it."""
+    """Runs a new event loop in a native thread, which must also create the loop's selector."""
     original = sys.modules["gevent.monkey"].get_original
     created: SimpleQueue[_Loop | Exception] = original("queue", "SimpleQueue")()
 

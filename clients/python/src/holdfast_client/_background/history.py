@@ -1,4 +1,4 @@
-"""What the records of a task say: outcomes, their order, and the failures that count."""
+"""The replay state from a task's stored records: outcomes, their order, and failure counts."""
 
 from collections import Counter
 from collections.abc import Iterable
@@ -15,16 +15,16 @@ RESET = f"{OWN_RECORDS}reset/"
 class History:
     def __init__(self, records: Iterable[StepRecord] = ()) -> None:
         self.outcomes: dict[str, Outcome] = {}
-        """Of steps, until the handler takes them."""
+        """Step outcomes by name. Each is removed when the handler takes it."""
         self.signals: dict[str, Signal | None] = {}
-        """Of waits. None is a timeout."""
+        """The signals of ended waits, by name. None means that the wait timed out."""
         self.wait_ends: dict[str, datetime | None] = {}
         self.positions: dict[str, int] = {}
-        """By step: the seq at which its outcome reaches the handler."""
+        """By step name: the seq that determines when its outcome is delivered to the handler."""
         self.failures: Counter[str] = Counter()
-        """By step, since the task last failed for good."""
+        """Failure counts by step name, since the task last failed permanently."""
         self.unrecorded: set[str] = set()
-        """The steps whose outcome is a final failure, which is not their own record yet."""
+        """The steps that have failed permanently, but have no record under their own name yet."""
         for record in sorted(records, key=lambda record: record.seq):
             self.add(record)
 
@@ -52,7 +52,7 @@ class History:
 
     def _add_failure(self, value: Any, seq: int) -> None:
         if not isinstance(value, dict) or not isinstance(step := value.get("step"), str):
-            return  # No client has written it.
+            return  # Ignore a malformed record: no client library wrote it.
         self.failures[step] += 1
         if value.get("final") and step not in self.outcomes:
             error = value.get("error") or {}

@@ -1,7 +1,7 @@
-"""Gives the outcomes of steps to the handler in the order of their records, one per turn.
+"""Delivers step outcomes to the handler one at a time, in the order of their stored records.
 
-Every run does so, and parallel branches therefore interleave in the same way in each. The branch
-that gets a turn ends it. Any thread may call these methods.
+Parallel branches therefore interleave in the same way in every run. Each delivery is a "turn",
+which the receiving branch ends. Any thread may call these methods.
 """
 
 import asyncio
@@ -17,16 +17,17 @@ from dataclasses import dataclass, field
 from .._time import has_passed, now, seconds_until
 from . import thread
 
-PATIENCE_MS = 1000  # For an earlier record that the handler does not ask for.
+PATIENCE_MS = 1000  # How long to wait for the handler to ask for an earlier record.
 THREAD_TURN_MS = 5
-LOOP_TURN_ITERATIONS = 20  # gather() and task groups need several to start or resume a branch.
+# gather() and task groups need several iterations to start or resume a branch.
+LOOP_TURN_ITERATIONS = 20
 
 
 @dataclass(eq=False)
 class Turn:
     seq: int = 0
     commits: int = 0
-    """Commits with a lower number were sent before this outcome arrived, so they may precede it."""
+    """Commits numbered below this were sent before this outcome arrived, so may precede it."""
     granted: Future[None] = field(default_factory=Future)
     thread_id: int | None = None
     ends_at: float = math.inf
@@ -39,13 +40,16 @@ def _first(numbers: OrderedDict[int, None]) -> float:
 class Order:
     def __init__(self, mutex: AbstractContextManager[object]) -> None:
         self._mutex = mutex
-        self._unasked: OrderedDict[int, None] = OrderedDict()  # Positions of stored outcomes.
-        self._waiting: list[Turn] = []  # By descending seq.
+        # The seqs of stored outcomes that the handler has not asked for yet.
+        self._unasked: OrderedDict[int, None] = OrderedDict()
+        self._waiting: list[Turn] = []  # Sorted by descending seq.
         self._current: Turn | None = None
-        self._calls: set[str] = set()  # Steps that were called, but have not seen the records.
-        self._unanswered: OrderedDict[int, None] = OrderedDict()  # The numbers of commits.
+        # Steps that were called, but have not checked the records yet.
+        self._calls: set[str] = set()
+        # The numbers of commits in flight.
+        self._unanswered: OrderedDict[int, None] = OrderedDict()
         self._commits = 0
-        self._known = 0  # All records up to this seq are known, and those in _known_later.
+        self._known = 0  # All records up to this seq are known, as are those in _known_later.
         self._known_later: set[int] = set()
         self._is_patient = True
         self._has_run_out_of_patience = False
@@ -54,13 +58,13 @@ class Order:
         self._wake_at = math.inf
 
     def expect(self, positions: Iterable[int], count: int) -> None:
-        """The task has so many records, and these positions of outcomes."""
+        """Sets the seqs of the stored outcomes, and the task's total number of records."""
         with self._mutex:
             self._unasked = OrderedDict.fromkeys(sorted(positions))
             self._known = count
 
     def begin_call(self, name: str) -> None:
-        """Until end_call(), the time does not count: the step may wait for a stored failure."""
+        """Suspends PATIENCE_MS until end_call(): the step may wait for a failure to be stored."""
         with self._mutex:
             self._calls.add(name)
             if self._current is not None and self._current.thread_id == threading.get_ident():
@@ -85,7 +89,7 @@ class Order:
 
     @contextmanager
     def committing(self) -> Iterator[None]:
-        """Surrounds every commit, because responses can overtake each other."""
+        """Must wrap every commit, because responses can arrive out of order."""
         with self._mutex:
             number = self._commits
             self._commits += 1
@@ -105,7 +109,7 @@ class Order:
                 self._known_later.remove(self._known)
 
     def skip(self, seq: int) -> None:
-        """The handler has got this outcome in a call that runs alone."""
+        """Stops waiting for the handler to ask for this record, as for a call that runs alone."""
         with self._mutex:
             self._unasked.pop(seq, None)
 
@@ -120,7 +124,7 @@ class Order:
     # --- Ending a turn ---
 
     def end(self, turn: Turn) -> None:
-        """Also for a turn that was not granted yet."""
+        """Ends the turn, or withdraws it if it was not granted yet."""
         with self._mutex:
             if turn is self._current:
                 self._current = None
@@ -130,7 +134,7 @@ class Order:
             self._advance()
 
     def end_in_thread(self, turn: Turn) -> None:
-        """The turn ends with this thread's next call, or after a moment."""
+        """Ends the turn at this thread's next step or wait, or after THREAD_TURN_MS."""
         with self._mutex:
             turn.thread_id, turn.ends_at = threading.get_ident(), now() + THREAD_TURN_MS
             self._advance()
@@ -142,13 +146,13 @@ class Order:
             asyncio.get_running_loop().call_soon(self.end_in_loop, turn, iterations - 1)
 
     def hold_in_loop(self) -> None:
-        """At the start and after a wait, other branches also get time for their first calls."""
+        """Delays the next turn at startup or after a wait, so other branches can call first."""
         with self._mutex:
             if self._current is None:
                 self._current = Turn()
                 self.end_in_loop(self._current)
 
-    # --- Granting the next one ---
+    # --- Granting the next turn ---
 
     def _advance(self) -> None:
         if not self._waiting:

@@ -1,7 +1,7 @@
 """Prints the failures of tasks in a program that has not configured logging.
 
-The text never includes a message. Providers quote prompts in their messages, and erasing a user
-does not reach the logs.
+The text never includes an exception's message. Providers quote prompts in their messages,
+and erasing a user's data does not erase the logs.
 """
 
 import logging
@@ -22,11 +22,11 @@ MOST_FRAMES = 5
 INNERMOST_FRAMES = 2
 PACKAGE = os.path.dirname(os.path.dirname(__file__)) + os.sep
 
-_printed_at: deque[float] = deque(maxlen=MOST_PER_MINUTE)  # For all workers of the process.
+_printed_at: deque[float] = deque(maxlen=MOST_PER_MINUTE)  # Shared by all workers of the process.
 
 
 def print_failure(task: TaskRow, error: BaseException) -> None:
-    """For the background thread."""
+    """Prints the failure unless logging is configured. Must be called in the background thread."""
     is_configured = logger.handlers != [NULL_HANDLER] or logging.root.handlers
     if is_configured or not logger.isEnabledFor(logging.ERROR) or sys.stderr is None:
         return
@@ -45,7 +45,7 @@ def print_failure(task: TaskRow, error: BaseException) -> None:
 
 
 def _words_of(error: BaseException) -> str:
-    """The class, the status and the code. A provider chooses the code, so it must be one word."""
+    """The error's class, status and code. The code is untrusted, so only a plain word is shown."""
     name, failure = type(error).__name__, connection_failure_of(error)
     code = failure[0] if failure else vars(error).get("code")
     words = [str(each) for each in (status_of(error), code) if isinstance(each, str | int)]

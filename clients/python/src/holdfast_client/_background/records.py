@@ -1,4 +1,4 @@
-"""Reads and writes the stored steps and waits of one task. Requests repeat until answered."""
+"""Reads and writes the stored steps and waits of one task. Requests have no deadline."""
 
 import math
 from collections.abc import Sequence
@@ -26,7 +26,7 @@ async def read_records(run: "Run", **filters: Any) -> list[StepRecord]:
 async def write_record(
     run: "Run", name: str, operations: Sequence[Operation]
 ) -> tuple[int, StepRecord | None]:
-    """Commits a step's record and effects. Returns its seq, and the record if it had one before."""
+    """Commits a step's record and effects. Returns its seq, and the existing record, if any."""
     request = replace(transaction_of(operations), kind="repeatable")
     try:
         reply = await call(run.scope.unfenced(), request, {"deadline_ms": math.inf})

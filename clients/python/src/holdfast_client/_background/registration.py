@@ -1,4 +1,4 @@
-"""One instance of a worker: its lease, its one poll at a time, and the tasks that it holds."""
+"""One registered instance of a worker: its lease, its poll loop, and the tasks that it holds."""
 
 import asyncio
 import math
@@ -20,9 +20,10 @@ from .suspects import Suspects
 MOST_HELD = 256
 MOST_TAKEN_FROM_OLDER_NODES = 32
 DEFAULT_TTL_MS = 15_000
-USUAL_WAIT_MS = 2000  # A frozen node is noticed only after the wait.
-LONGEST_WAIT_MS = 30_000  # If the application has chosen a longer lease.
-SHORT_WAIT_MS = 200  # Neither the return of a stopped handler nor a suspect's end wakes a poll.
+USUAL_WAIT_MS = 2000  # The long-poll time. A frozen node is noticed only after this.
+LONGEST_WAIT_MS = 30_000  # The long-poll limit if the lease is longer than the default.
+# The long-poll time while a stopped handler or a suspect runs: their end does not wake the poll.
+SHORT_WAIT_MS = 200
 
 
 @dataclass(frozen=True)
@@ -58,37 +59,39 @@ class Owner(Protocol):
 
 @dataclass(slots=True)
 class _Completion:
-    """An element of a poll's `complete`."""
+    """A task's completion, which is sent in the `complete` array of a poll."""
 
     entry: bytes
     is_stored: asyncio.Future[bool]
 
 
 class Registration:
-    """All methods are for the background thread."""
+    """One instance's poll loop. All methods must be called in the background thread."""
 
     def __init__(self, owner: Owner, name: str, capacity: int) -> None:
         self.epoch: int | None = None
         self.active: set[Run] = set()
-        """The runs that use its capacity: their handlers run, or wait for a slot."""
+        """The runs that count against the capacity: those running or waiting for a slot."""
         self._owner = owner
         self._settings = owner.settings
         self._path = f"agents/{owner.settings.agent_id}/instances/{name}"
         self._capacity = capacity
-        self._affinity = Affinity(owner.settings.ttl_ms / 4)  # A poll also waits for up to a third.
-        self._holding: dict[str, Run] = {}  # Until their outcomes are acknowledged, by task id.
+        # A quarter of the lease, because the poll itself waits for up to a third.
+        self._affinity = Affinity(owner.settings.ttl_ms / 4)
+        # Runs by task id, until their outcomes are acknowledged.
+        self._holding: dict[str, Run] = {}
         self._completions: dict[Run, _Completion] = {}
         self._completion_bytes = 0
-        self._named: dict[str, Run] = {}  # The last poll's `holding`.
-        self._carried: list[Run] = []  # The last poll's `complete`.
-        self._take = 0  # The last poll's `take`.
+        self._named: dict[str, Run] = {}  # The runs in the last poll's `holding`.
+        self._carried: list[Run] = []  # The runs in the last poll's `complete`.
+        self._take = 0  # How many tasks the last poll asked for.
         self._is_poll_imminent = False
         self._large_takes_from = -math.inf
         self._sent_at = 0.0
-        self._renewed_at = 0.0  # When the last poll that was answered was sent.
+        self._renewed_at = 0.0  # The send time of the last successful poll.
 
     async def poll_forever(self) -> None:
-        """Raises the error with which the cluster refuses the instance."""
+        """Registers and polls until cancelled. Raises if the cluster rejects the instance."""
         backoff = Backoff()
         while True:
             began = now()
@@ -130,7 +133,7 @@ class Registration:
     # --- Completions ---
 
     async def _commit(self, run: Run, operations: list[Operation]) -> None:
-        """Stores a task's effects and its end, the last operation. Raises their rejection."""
+        """Commits a task's effects and its outcome (the last operation). Raises on rejection."""
         *effects, end = operations
         body = end.body or b""
         fits = (
@@ -161,7 +164,10 @@ class Registration:
     # --- Polls ---
 
     def _note_failure(self, began: float) -> None:
-        """Only an attempt that began after the lease counts: a blocked process asks first."""
+        """Stops all runs as lost if the failed attempt began after the lease expired.
+
+        Earlier attempts do not count, so a process that was blocked checks with the cluster first.
+        """
         if began - self._renewed_at > self._settings.ttl_ms:
             self.stop_all("lost")
 
@@ -176,7 +182,7 @@ class Registration:
         return int((await call(self._owner.scope, operation, FOREVER, renew)).body["epoch"])
 
     def _wait_ms(self) -> int:
-        if self._carried:  # Only the response acknowledges them.
+        if self._carried:  # Do not wait: only the response acknowledges the completions.
             return 0
         if self._owner.suspects.is_isolating:
             return SHORT_WAIT_MS
@@ -193,7 +199,7 @@ class Registration:
         for run in [*self._completions]:
             if self._named.get(run.row.id) is run:
                 del self._named[run.row.id]
-            else:  # `stop` has only ids, so it could not tell this attempt from a later one.
+            else:  # `stop` lists only ids, so it could not distinguish this run from a later one.
                 self._settle(run, is_stored=False)
         self._carried = [*self._completions]
         most = MOST_HELD if now() >= self._large_takes_from else MOST_TAKEN_FROM_OLDER_NODES
@@ -229,7 +235,7 @@ class Registration:
                 self._large_takes_from = now() + UPGRADE_CHECK_MS
                 return
             self._return_completions()
-            # A result may be the cause. If not, the next poll gets the same refusal.
+            # A task's result may have caused the rejection. If not, the next poll is rejected too.
             if not (self._carried and is_refusal(error)):
                 raise
         except asyncio.CancelledError:
@@ -247,7 +253,8 @@ class Registration:
         for data in tasks:
             self._accept(load(TaskRow, data))
         if len(self._holding) > MOST_HELD:
-            # Assigned tasks come before new ones, so a refused task whose place was filled is gone.
+            # A poll returns already assigned tasks before new ones. So if a task's completion was
+            # rejected and a new task has filled its slot, it is no longer assigned to us.
             assigned = {data["id"] for data in tasks}
             for run in self._carried:
                 if run.row.id not in assigned:

@@ -36,7 +36,7 @@ async def _renew(scope: Scope, operation: Operation) -> float | None:
 async def keep(
     scope: Scope, lock: Lock, ttl_ms: float, affinity: Affinity, since: float | None
 ) -> None:
-    """Runs until it is cancelled, or the lock can no longer be relied on."""
+    """Renews the lock until cancelled. Sets `lock.lost` if it is gone or may have expired."""
     while since is not None:
         try:
             async with until(since + ttl_ms):

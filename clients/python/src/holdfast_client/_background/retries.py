@@ -6,7 +6,7 @@ from .. import _checks as check
 from .._rows import TaskRow
 from .endings import Fail
 
-# The defaults of a task.
+# The same defaults as for a task.
 BACKOFF_MS = 1000
 LONGEST_BACKOFF_MS = 3_600_000
 
@@ -23,7 +23,7 @@ def _first_given(*values: float | None) -> float:
 
 @dataclass(frozen=True)
 class Retries:
-    """None stands for the task's setting."""
+    """A step's retry options. A field that is None defaults to the task's setting."""
 
     max_attempts: int | None = None
     backoff_ms: float | None = None
@@ -34,7 +34,7 @@ class Retries:
         return any(value is not None for value in vars(self).values())
 
     def delay_after(self, count: int, error: BaseException, task: TaskRow) -> float:
-        """After the step's failure with this number."""
+        """Returns the backoff in ms after the step has failed `count` times."""
         own_ms = error.choices["delay_ms"] if isinstance(error, Fail) else None
         first_ms = _first_given(self.backoff_ms, task.backoff_ms, BACKOFF_MS)
         default_ms = max(task.max_backoff_ms or LONGEST_BACKOFF_MS, first_ms)

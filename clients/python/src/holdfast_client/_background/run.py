@@ -1,4 +1,4 @@
-"""One attempt of a task: what its handler shares with the worker, and the request that ends it."""
+"""One attempt of a task: the state that handler and worker share, and the request that ends it."""
 
 import math
 import threading
@@ -38,7 +38,7 @@ from .records import read_records
 if TYPE_CHECKING:
     from .steps import Steps
 
-LONGEST_MESSAGE = 2048  # The nodes keep so many bytes.
+LONGEST_MESSAGE = 2048  # Nodes truncate an error message to this many bytes.
 
 StopReason = Literal["cancelled", "lost", "shutdown", "ended"]
 DescribeError = Callable[[BaseException, TaskRow], TaskError]
@@ -62,22 +62,22 @@ class Run:
         """Cancels an async handler."""
         self.has_returned = False
         self.on_overdue: Callable[[Run], None]
-        """Set by the dispatcher. Sends the ending without waiting any longer for the handler."""
+        """Set by the dispatcher. Sends the outcome without waiting any longer for the handler."""
         self.is_leaving: Callable[[], bool]
         """Set by the dispatcher. True when the worker is closing, and begins no more steps."""
         self.commit: Callable[[Run, list[Operation]], Awaitable[None]]
-        """Set by the registration. Stores the effects and the end of the task."""
+        """Set by the registration. Commits the task's effects and outcome."""
         self.steps: Steps | None = None
         """Created by the first step or wait."""
         self.mutex = threading.RLock()
-        """Guards `steps`, and makes a stop atomic for them."""
+        """Guards `steps`, so that they see a stop as one atomic change."""
         self.outage_ms: float = 0
-        """Set by the dispatcher."""
+        """Set by the dispatcher. The worker's `outage_ms` option."""
         self.waited_ms: float | None = None
         """Set by the dispatcher. How long the task has waited for its provider, if at all."""
         self._describe_error = describe_error
         self._drafts: list[DraftWriter] = []
-        self.is_abandoned = False  # Nothing is sent for the task.
+        self.is_abandoned = False  # If True, nothing more is sent for the task.
 
     @property
     def effects(self) -> Operations:
@@ -120,7 +120,7 @@ class Run:
         return write("POST", f"tasks/{self.row.id}/{name}", {"epoch": self.row.epoch, **given})
 
     def stop(self, reason: StopReason) -> None:
-        """Does nothing after the handler has returned."""
+        """Asks the handler to stop. Does nothing after the handler has returned."""
         if self.has_returned:
             return
         with self.mutex:
@@ -137,7 +137,7 @@ class Run:
 
     @property
     def is_interrupted(self) -> bool:
-        """The task was cancelled or lost, or the worker has stopped it."""
+        """True if the task was cancelled or lost, or the worker's shutdown has stopped it."""
         return self.stop_reason not in (None, "ended")
 
     def _stop_drafts(self) -> None:
@@ -146,7 +146,7 @@ class Run:
 
     @property
     def _attempt(self) -> int:
-        """The number that the cluster has now. A stored step lowers it to 1."""
+        """The task's current attempt number in the cluster. Storing a step resets it to 1."""
         return self.steps.attempt if self.steps else self.row.attempt
 
     @property
@@ -155,11 +155,11 @@ class Run:
 
     @property
     def _is_waiting(self) -> bool:
-        """A stored step ends the wait for a provider."""
+        """True while the task waits out a provider outage. Storing a step ends that wait."""
         return self.waited_ms is not None and self._attempt > 1
 
     def outage_delay_ms(self, error: BaseException) -> int | None:
-        """The delay, if the task is to wait for its provider after this error."""
+        """The retry delay if the task should wait out a provider outage; otherwise None."""
         outage = outage_of(error) if self.outage_ms else None
         forbids_retry = isinstance(error, Fail) and not error.choices["retry"]
         if outage is None or forbids_retry or (self.steps and self.steps.is_retried(error)):
@@ -172,7 +172,7 @@ class Run:
     async def end(self, outcome: Outcome) -> None:
         """Sends the outcome, and returns when the cluster has acknowledged it.
 
-        The worker holds the task until then, because the cluster would deliver it again.
+        The worker holds the task until then, or the cluster would deliver it again.
         """
         self._stop_drafts()
         effects = self._seal_effects()
@@ -196,13 +196,14 @@ class Run:
                 error = Release(outage_delay_ms)
             else:
                 logger.error("the handler of task %r failed", self.row.id, exc_info=error)
-                # A step can have more attempts than its task. The task is then released instead.
+                # A step can have more attempts than its task. If so, release the task instead.
                 if not (self.steps and self.steps.is_retried(error) and self.row.max_attempts == 1):
                     await self._fail(error, is_final=is_final, outage_delay_ms=outage_delay_ms)
                     return
         try:
             if is_cancelled and error is None and effects and self.row.parent:
-                end = self.step("fail", error=EFFECTS_KEPT)  # A retried parent leaves it alone.
+                # A retried parent does not restart a child that has this error type.
+                end = self.step("fail", error=EFFECTS_KEPT)
             elif is_cancelled or error is not None:
                 own_ms = error.delay_ms if isinstance(error, Release) else None
                 end = self.step("release", delay_ms=self._delay_ms(own_ms))
@@ -229,7 +230,7 @@ class Run:
         try:
             await self.send(replace(self.action("suspend", vars(wait)), kind="repeatable"))
         except Fenced:
-            return  # An earlier request has succeeded, or the task is no longer ours.
+            return  # An earlier request has succeeded, or this worker has lost the task.
         except HoldfastError as refusal:
             outcome = outcome_of_refusal(f"wait {wait.name!r}", refusal)
             logger.error("task %r failed: %s", self.row.id, outcome.error)
@@ -254,19 +255,22 @@ class Run:
             return None
 
     def _delay_ms(self, own_ms: float | None) -> float | None:
-        """None for the task's own backoff."""
+        """The longer of `own_ms` and the steps' backoff. None selects the task's own backoff."""
         delays = [own_ms, self.steps.backoff_ms if self.steps else None]
         return max((each for each in delays if each is not None), default=None)
 
     async def _fail_with_reset(self, fields: dict[str, Any]) -> bool:
-        """After a reset, `retry` gives the steps new attempts. False: send `fail` alone."""
+        """Fails the task permanently and resets its steps' failure counts, for a manual retry.
+
+        Returns False if the caller must send a plain `fail` instead.
+        """
         if fields.get("retry") is not False and self._attempt < self.row.max_attempts:
             return False
         try:
             history = self.steps.history if self.steps else None
             if not (history or History(await read_records(self))).failures:
                 return False
-            # The record lowers `attempt`, so the request has to say that no attempt is left.
+            # Storing the reset record lowers `attempt`, so the request must forbid a retry itself.
             reset = self.action("steps", {"name": RESET + new_id()})
             request = transaction_of([reset, self.action("fail", fields | {"retry": False})])
             await self.send(replace(request, kind="repeatable"))
@@ -279,18 +283,18 @@ class Run:
     async def _fail(
         self, error: BaseException, *, is_final: bool, outage_delay_ms: int | None = None
     ) -> None:
-        """With `outage_delay_ms`, the failure begins the task's wait for its provider."""
+        """Fails the attempt. With `outage_delay_ms`, it records the start of a provider outage."""
         choices: dict[str, Any] = {**error.choices} if isinstance(error, Fail) else {}
         described = self.describe(error)
         if outage_delay_ms is not None:
             texts = described or {}
-            # A timeout has no message, so its class would otherwise be lost without a trace.
+            # A timeout has no message, so store its class name, which would otherwise be lost.
             described = {"type": OUTAGE_TYPE, "message": texts.get("message") or texts.get("type")}
             choices["delay_ms"] = outage_delay_ms
         choices["delay_ms"] = self._delay_ms(choices.get("delay_ms"))
         if is_final:
             choices = {"retry": False}
-        # After each 400 or 413, the next request says less.
+        # After each 400 or 413, fall back to the next, smaller request body.
         forms: list[dict[str, Any]] = [
             {"error": described, **choices},
             choices,

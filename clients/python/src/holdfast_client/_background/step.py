@@ -1,4 +1,4 @@
-"""What the body of a step gets."""
+"""The object that is passed to a step's function."""
 
 import hashlib
 from collections.abc import Iterator, Sequence
@@ -37,7 +37,7 @@ class Step:
         return hashlib.sha256(text.encode()).hexdigest()[:32]
 
     def draft(self, *, session_epoch: int | None = None) -> DraftWriter:
-        """A new draft in the task's session. It ends with the step."""
+        """Creates a draft in the task's session. The draft ends with the step."""
         draft = self._run.draft(session_epoch)
         self._drafts.append(draft)
         if not self._is_executing:

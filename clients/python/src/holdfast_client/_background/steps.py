@@ -1,8 +1,9 @@
 """The state of one run's steps and waits.
 
-Frameworks swallow exceptions, so the first ending is remembered here, and the worker sends it
-whatever the handler does afterwards. The handler's threads and the background thread share this
-state under the run's mutex. Requests run in the background thread, and report only through it.
+Frameworks swallow exceptions, so the first reason to end the run is recorded here, and the worker
+sends it whatever the handler does afterwards. The handler's threads and the background thread share
+this state under the run's mutex. Requests run in the background thread, and report their results
+only through this state.
 """
 
 import asyncio
@@ -41,7 +42,8 @@ from .retries import OPTIONS, Retries
 from .run import LONGEST_MESSAGE, Run
 from .step import Step, enclosing_step
 
-GRACE_S = 5  # For a handler after its run has ended, and for steps after a stopped handler.
+# How long to wait for a handler after its run has ended, or for a stopped handler's steps.
+GRACE_S = 5
 MOST_EFFECTS = 255
 LONGEST_TYPE = 128
 
@@ -55,7 +57,7 @@ def steps_of(run: Run) -> "Steps":
 @dataclass
 class Watch:
     has_used_task: bool = False
-    """It has begun a step or a wait, or changed `task.effects`."""
+    """True if the watched code has begun a step or a wait, or changed `task.effects`."""
 
 
 _watch: ContextVar[Watch | None] = ContextVar("holdfast_watch", default=None)
@@ -63,7 +65,7 @@ _watch: ContextVar[Watch | None] = ContextVar("holdfast_watch", default=None)
 
 @contextmanager
 def watching() -> Iterator[Watch]:
-    """Observes the code in this context, and not that of parallel branches."""
+    """Records whether the block uses the task. Code in parallel branches is not observed."""
     watch = Watch()
     token = _watch.set(watch)
     try:
@@ -81,22 +83,25 @@ class Steps:
         self._run = run
         self.order = Order(run.mutex)
         self.attempt = run.row.attempt
-        """Since the last progress, as the cluster counts."""
+        """The task's attempt number in the cluster. Storing a step resets it to 1."""
         self.backoff_ms: float | None = None
         """The longest backoff of the steps whose failures this run has stored."""
         self._history = History()
         self._is_loaded = not run.row.steps
         self._turns: dict[str, Turn] = {}
         self._children: list[ChildOutcome] | None = None
-        self._retried: list[BaseException] = []  # Stored as failures with attempts left.
-        self._has_branched = False  # Then the task's counter says nothing about any step.
+        self._retried: list[BaseException] = []  # Errors of steps that have attempts left.
+        # True once steps have overlapped. `attempt` then no longer counts any single step's
+        # failures.
+        self._has_branched = False
         self._has_reported_order = False
         self._unstored: list[StepFailed] = []
         self._used: set[tuple[StepKind, str]] = set()
         self._pending: set[tuple[StepKind, str]] = set()
         self._bodies: set[asyncio.Task[Outcome]] = set()
         self._requests: set[Future[None]] = set()
-        self._ready: Future[None] | None = None  # What new steps and waits have to wait for.
+        # The request that new steps and waits must wait for.
+        self._ready: Future[None] | None = None
         self._in_order = asyncio.Lock()
         self._ending: Outcome | Suspension | None = None
         self._has_handler_returned = run.has_returned
@@ -110,7 +115,7 @@ class Steps:
         return self._history if self._is_loaded else None
 
     def load(self) -> Future[None] | None:
-        """Begins to load the records, once. They are loaded when the request has finished."""
+        """Starts loading the records, once. Returns the request to wait for, if there is one."""
         with self._run.mutex:
             if self._ready is None and not self._is_loaded:
                 self._ready = self._request(self._load)
@@ -120,13 +125,13 @@ class Steps:
         """True for the error of a step that has attempts left."""
         return any(error is each for each in self._retried)
 
-    # --- Calls of the handler ---
+    # --- Methods that the handler calls ---
 
     @contextmanager
     def pending(
         self, kind: StepKind, name: str, argument: object, retries: Retries | None = None
     ) -> Iterator[Future[None] | None]:
-        """Surrounds a step or wait. Gives the request that has to finish before it begins."""
+        """Wraps a step or wait. Yields the request that must finish before it begins, if any."""
         with self._run.mutex:
             self._check_call(kind, name, argument, retries)
             self.load()
@@ -157,7 +162,7 @@ class Steps:
     def begin_children(
         self, name: str, tasks: Sequence[NewChild], timeout_ms: float
     ) -> Future[None]:
-        """For a pending wait, which also uses its name for a step."""
+        """Starts creating or collecting children. `name` is used for both a wait and a step."""
         subject = f"wait {name!r}"
         with self._run.mutex:
             self._require_running()
@@ -181,7 +186,7 @@ class Steps:
             return self._raise_ended() if outcomes is None else outcomes
 
     def begin(self, name: str) -> Step | None:
-        """None if the step has an outcome."""
+        """Returns a Step to execute, or None if its outcome is already stored."""
         with self._run.mutex:
             self._require_running()
             if (position := self._history.positions.get(name)) is not None:
@@ -235,7 +240,7 @@ class Steps:
             return self._request(self._commit, step, value, [record, *effects])
 
     def turn_of(self, name: str) -> Future[None] | None:
-        """What the step has to wait for before it takes its outcome."""
+        """Returns the future that the step must wait for before it takes its outcome, if any."""
         with self._run.mutex:
             return self._turns[name].granted if name in self._turns else None
 
@@ -300,7 +305,7 @@ class Steps:
         if (watch := _watch.get()) is not None:
             watch.has_used_task = True
         if (step := enclosing_step(self._run)) is not None:
-            step._is_misused = True  # It must not commit, even if it swallows the exception.
+            step._is_misused = True  # The step must not commit, even if it swallows the exception.
             self.misuse(subject, f"is used inside step {step.name!r}: {remedy}")
 
     def misuse(self, subject: str, reason: str) -> NoReturn:
@@ -310,13 +315,13 @@ class Steps:
 
     def _fail(self, step: Step, error: BaseException, retries: Retries) -> Future[None] | None:
         if self._run.is_interrupted:
-            raise error  # Its drafts stay, because task.effects may still replace them.
+            raise error  # Keep the step's drafts, because task.effects may still replace them.
         step._end_drafts()
         if step.effects._has_raised(error):
             invalid = find_error(error, InvalidArgument)
             self.misuse(f"step {step.name!r}", f"has an invalid effect: {invalid}")
         error = find_error(error, Release) or find_error(error, Fail) or error
-        # An outage is no failure of the step, unless the step has its own retry options.
+        # An outage does not count as a step failure, unless the step has its own retry options.
         is_outage = not retries.is_given and self._run.outage_delay_ms(error) is not None
         if is_outage or isinstance(error, Release | RunEnded):
             self._end(Outcome(error=error))
@@ -331,7 +336,7 @@ class Steps:
         with self._run.mutex:
             if self._ending is not None:
                 logger.warning("step %r of task %r also failed", step.name, row.id, exc_info=error)
-            if is_final or self._ending is not None:  # Otherwise the end of the run prints it.
+            if is_final or self._ending is not None:  # Otherwise, Run.end() prints the error.
                 thread.soon(print_failure, row, error)
             if not is_final:
                 self._end(Outcome(error=error))
@@ -343,7 +348,7 @@ class Steps:
             return None
 
     def _failure_of(self, name: str, error: BaseException) -> StepFailed:
-        """Shortens the texts as a node would, so that every run sees the same failure."""
+        """Truncates the error's texts as a node would, so that replays see the same failure."""
         texts = self._run.describe(error) or {}
         type = _truncate(re.sub(r"[\0-\x1f\x7f-\x9f]", "", texts.get("type") or ""), LONGEST_TYPE)
         failure = StepFailed(name, type, _truncate(texts.get("message") or "", LONGEST_MESSAGE))
@@ -381,7 +386,7 @@ class Steps:
     async def _write(
         self, name: str, operations: list[Operation], deliver_to: str | None = None
     ) -> StepRecord | None:
-        """Returns the record if it existed. The step `deliver_to` gets a turn at its position."""
+        """Returns the existing record, if any. Queues a turn for step `deliver_to` at its seq."""
         with self.order.committing():
             seq, existing = await write_record(self._run, name, operations)
             with self._run.mutex:
@@ -402,7 +407,7 @@ class Steps:
     async def _store_failure(
         self, failure: StepFailed, error: BaseException, delay_ms: float | None
     ) -> None:
-        """Without a delay, the failure is final."""
+        """Stores one failed execution of a step. If `delay_ms` is None, the failure is final."""
         name, is_final = FAILURE + new_id(), delay_ms is None
         value = {"step": failure.step, "error": self._run.describe(failure), "final": is_final}
         record = self._run.action("steps", {"name": name, "value": value})
@@ -416,14 +421,15 @@ class Steps:
                 self.backoff_ms = max(self.backoff_ms or 0, delay_ms)
 
     async def _store_failed(self, failure: StepFailed) -> None:
-        """The handler has continued after the failure, so it becomes the step's record."""
+        """Stores a final failure under the step's name, once the handler has continued past it."""
         error = {"type": failure.type, "message": failure.message}
         record = self._run.action("steps", {"name": failure.step, "error": error})
         async with self._in_order:
             with self._storing(failure.step):
                 stored = await self._write(failure.step, [record])
                 if stored is not None and stored.status != "failed":
-                    self._end(Outcome(error=Release()))  # The handler is in the wrong branch.
+                    # The stored step succeeded, so the handler has taken the wrong branch.
+                    self._end(Outcome(error=Release()))
 
     async def _collect(self, children: Children, wait: Suspension) -> None:
         async def store(name: str, value: Any, effects: list[Operation]) -> Any:
@@ -447,7 +453,8 @@ class Steps:
         try:
             yield
         except HoldfastError as error:
-            if isinstance(error, Fenced) and not error.problem.get("op"):  # Not an effect's epoch.
+            # The task's own epoch is stale (operation 0), not that of an effect.
+            if isinstance(error, Fenced) and not error.problem.get("op"):
                 self._run.stop("lost")
             else:
                 self._end(outcome_of_refusal(f"step {name!r}", error))
@@ -479,7 +486,7 @@ class Steps:
             thread.soon(self._advance)
 
     def _advance(self) -> None:
-        """This method and the following ones are for the background thread."""
+        """Ends the run once it is idle. This and the next methods run in the background thread."""
         run, later = self._run, asyncio.get_running_loop().call_later
         with run.mutex:
             if run.has_returned:
@@ -511,7 +518,7 @@ class Steps:
         self._notify()
 
     def settle(self, outcome: Outcome, on_settled: Callable[[], None]) -> None:
-        """The handler has returned. Calls the function when no step or wait is left to wait for."""
+        """Notes the handler's return. Calls `on_settled` once no step or wait is pending."""
         with self._run.mutex:
             self._has_handler_returned = True
             self._on_settled = on_settled
@@ -527,7 +534,7 @@ class Steps:
             self._advance()
 
     def close(self) -> Outcome | Suspension | None:
-        """Returns the ending that replaces the handler's outcome."""
+        """Cancels all requests. Returns the ending that overrides the handler's outcome, if any."""
         with self._run.mutex:
             self._cancel_requests()
             self._history.outcomes.clear()

@@ -1,4 +1,4 @@
-"""Lets a worker start one at a time the tasks that may have killed their earlier workers."""
+"""Isolates suspects: tasks that may have crashed their earlier workers start one at a time."""
 
 import asyncio
 import math
@@ -11,7 +11,7 @@ FIRST_SUSPECT_ATTEMPT = 3
 
 
 class Suspects:
-    """All methods are for the background thread."""
+    """Tracks the isolated suspect. All methods must be called in the background thread."""
 
     def __init__(self, isolate_ms: float) -> None:
         self._isolate_ms = isolate_ms
@@ -39,12 +39,12 @@ class Suspects:
         release.add_done_callback(self._releases.discard)
 
     async def wait_for_releases(self) -> None:
-        """A crash would use up the last attempt of each suspect that the worker still holds."""
+        """Waits until the other suspects are released: a crash would use up their last attempt."""
         while self._releases:
             await asyncio.wait(self._releases)
 
     def note_start(self, run: Run) -> None:
-        """`isolate_ms` counts from here, because the suspect may have waited for a slot."""
+        """Starts the `isolate_ms` period only now: the suspect may have waited for a slot."""
         if run is self._chosen:
             self._isolated_until = now() + self._isolate_ms
 

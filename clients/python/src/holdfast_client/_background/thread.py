@@ -1,4 +1,4 @@
-"""The one background thread of a process, so that a blocked application keeps its leases."""
+"""The process's background thread, which renews leases even while the application is blocked."""
 
 import asyncio
 import atexit
@@ -16,11 +16,11 @@ from . import green
 Result = TypeVar("Result")
 
 is_current = contextvars.ContextVar("holdfast_background", default=False)
-"""True in the work of the background thread."""
+"""True in code that runs in the background thread."""
 
-_mutex = threading.RLock()  # A signal handler may interrupt its holder.
-_loops: dict[int, asyncio.AbstractEventLoop] = {}  # By process: a fork copies no thread.
-_tasks: set[asyncio.Task[Any]] = set()  # A loop refers to its tasks only weakly.
+_mutex = threading.RLock()  # Reentrant, because a signal handler may interrupt its holder.
+_loops: dict[int, asyncio.AbstractEventLoop] = {}  # By pid, because threads do not survive a fork.
+_tasks: set[asyncio.Task[Any]] = set()  # Strong references: a loop holds its tasks only weakly.
 
 
 def _after_fork() -> None:
@@ -60,7 +60,7 @@ def soon(callback: Callable[..., object], *values: object) -> None:
 
 
 def spawn(work: Coroutine[Any, Any, Result]) -> asyncio.Task[Result]:
-    """Starts a task in the running loop, and keeps it until it has ended."""
+    """Starts a task in the running loop, and holds a reference to it until it ends."""
     task = asyncio.create_task(work)
     _tasks.add(task)
     task.add_done_callback(_tasks.discard)
@@ -97,6 +97,6 @@ def start(work: Callable[..., Coroutine[Any, Any, Result]], *values: object) -> 
 
 @atexit.register
 def _close_connections() -> None:
-    """Each pool of connections closes with a generator of its loop."""
+    """Closes the background loop's connection pools, by finalizing its async generators."""
     if os.getpid() in _loops:
         wait([start(get_loop().shutdown_asyncgens)], timeout=1)
