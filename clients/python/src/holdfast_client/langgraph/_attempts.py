@@ -1,7 +1,7 @@
-"""What a run from `prepare` stores for later attempts, and what it reads of earlier ones.
+"""The state that lets a retried task continue the graph run that `prepare` started.
 
-Every attempt gives the same answers to the same interrupt ids. So it must find the answered nodes
-as the first attempt found them: LangGraph appends an answer to those that a node already has.
+Every attempt gives the same answers to the same interrupt ids. So it must see the answered nodes as
+the first attempt saw them, because LangGraph appends an answer to those that a node already has.
 """
 
 import re
@@ -16,7 +16,7 @@ from ._layout import Answer, RunRecord, ThreadKeys, WritesRecord
 from ._plans import Write
 from ._requests import Row
 
-# The task of the writes that come from a `Command`.
+# The task id that LangGraph gives to writes that come from a `Command`.
 NO_TASK = "00000000-0000-0000-0000-000000000000"
 
 
@@ -25,7 +25,7 @@ def is_interrupt_id(value: object) -> bool:
 
 
 def interrupt_ids(value: Any) -> list[str]:
-    """Of a write to the channel INTERRUPT."""
+    """Returns the ids in a value that was written to the INTERRUPT channel."""
     interrupts = value if isinstance(value, list | tuple) else [value]
     return [one.id for one in interrupts if is_interrupt_id(getattr(one, "id", None))]
 
@@ -35,19 +35,19 @@ class Attempt:
         self, task: Task | AsyncTask, writer: str, keys: ThreadKeys, run: RunRecord
     ) -> None:
         self.task_id, self.user_id, self.client = task.id, task.user_id, task.client
-        self.writer = writer  # Tells the task from an earlier one with the same id.
-        # These go with every write of the run, until one has succeeded.
+        self.writer = writer  # Distinguishes the task from an earlier one with the same id.
+        # These writes are added to every commit of the run, until one commit has succeeded.
         self.unstored = [Write(keys.run(writer), run), Write(keys.last_run, {"writer": writer})]
-        self.answers: dict[str, Answer] = {}  # By LangGraph's task.
+        self.answers: dict[str, Answer] = {}  # By LangGraph's task id.
         self._keys = keys
         self._open, self._answered = set(run["open"]), set(run["answered"])
 
     def __deepcopy__(self, memo: object) -> "Attempt":
-        """A copy of a config belongs to the same run."""
+        """Returns self, because a copied config belongs to the same run."""
         return self
 
     def mark_interrupts(self, writes: Sequence[tuple[str, Any]]) -> list[Write]:
-        """Records when an interrupt has followed others, whose answers may still be queued."""
+        """Timestamps new interrupts, so that queued answers to earlier ones cannot match them."""
         return [
             Write(self._keys.interrupt(id), {}, must_be_new=True, or_skip=True)
             for channel, value in writes
@@ -59,7 +59,7 @@ class Attempt:
     def rewind(
         self, rows: list[Row[WritesRecord]], writes: list[PendingWrite]
     ) -> list[PendingWrite]:
-        """The pending writes without the answers that this run gives, and those without an id."""
+        """Removes from the pending writes this run's answers, and answers without an id."""
         counts = {task: len(value) for task, c, value in writes if c == RESUME and task != NO_TASK}
         answers = {
             task: Answer(id=id, index=counts.get(task, 0))

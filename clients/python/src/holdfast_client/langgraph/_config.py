@@ -1,4 +1,4 @@
-"""What the checkpointer reads from the config of a run."""
+"""Reads the checkpointer's settings from the config of a run."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -34,7 +34,7 @@ class Place:
 
 
 def text_of(value: object, name: str) -> str:
-    """Ids often come from a database as numbers or UUIDs."""
+    """Converts an id to a string. Ids often come from a database as numbers or UUIDs."""
     if isinstance(value, str):
         return value
     if isinstance(value, int | UUID) and not isinstance(value, bool):
@@ -68,7 +68,7 @@ def place_of(config: RunnableConfig) -> Place:
 
 
 def user_of(config: RunnableConfig) -> str | None:
-    """Applications keep anything under the name `user_id`, so no value of it fails a run."""
+    """Returns the run's user. Applications put anything in `user_id`, so no value is an error."""
     given, attempt = configurable_of(config).get("user_id"), attempt_of(config)
     if given is None:
         return None if attempt is None else attempt.user_id

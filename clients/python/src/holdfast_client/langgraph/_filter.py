@@ -84,7 +84,7 @@ def _compile(pattern: Any, name: str) -> Predicate:
 
 
 def compile_filter(pattern: Mapping[str, Any] | None) -> Predicate:
-    """Checks the whole filter, so that a mistake is reported even if nothing is stored."""
+    """Validates the whole filter up front, so that errors are reported even for an empty store."""
     if pattern is not None:
         check.json_object(pattern, "filter")
     if not pattern:

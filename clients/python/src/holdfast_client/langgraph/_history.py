@@ -1,4 +1,4 @@
-"""The history of delta channels. It reads a checkpoint's ancestors and their writes by the page."""
+"""Reads the history of delta channels: a checkpoint's ancestors and their writes, page by page."""
 
 from collections.abc import Sequence
 
@@ -11,7 +11,8 @@ from ._plans import Plan
 from ._reader import CheckpointRow, Reader, WritesRow, range_of
 from ._requests import MOST_ROWS, Range, only, read_range
 
-FIRST_PAGE_ROWS = 50  # A snapshot is often near.
+# The first page is small, because a snapshot is often among the nearest ancestors.
+FIRST_PAGE_ROWS = 50
 
 
 def read_history(
@@ -28,7 +29,7 @@ def read_history(
     while unseeded and next_id is not None:
         page_rows = MOST_ROWS if seen else FIRST_PAGE_ROWS
         page = yield from _page_from(Place(keys, ns, next_id), page_rows)
-        # For each ancestor, the channels for which its writes count.
+        # For each ancestor, the channels whose writes are needed from it.
         steps: dict[str, set[str]] = {}
         while unseeded and next_id in page and next_id not in seen:
             record = page[next_id].value
@@ -54,7 +55,7 @@ def read_history(
 
 
 def _page_from(place: Place, page_rows: int) -> Plan[dict[str, CheckpointRow]]:
-    """The place's checkpoint and some before it, by id."""
+    """Returns the checkpoint at `place` and a page of earlier ones, by id."""
     before = just_after(place.keys.checkpoint(place.ns, place.checkpoint_id))
     prefix = place.keys.checkpoints(place.ns)
     page = Range(prefix, before=before, order="desc", page_rows=page_rows, is_one_page=True)
@@ -66,7 +67,7 @@ def _writes_backwards(
 ) -> Plan[list[PendingWrite]]:
     prefix = reader.keys.writes(ns)
     starts = [reader.keys.writes(ns, checkpoint_id) for checkpoint_id in steps]
-    before = max(starts).removesuffix("/") + "0"  # The character after the slash.
+    before = max(starts).removesuffix("/") + "0"  # "0" is the character that follows "/".
     rows: dict[str, list[WritesRow]] = {checkpoint_id: [] for checkpoint_id in steps}
     wanted = []
     for row in (yield from read_range(Range(prefix, after=min(starts), before=before))):

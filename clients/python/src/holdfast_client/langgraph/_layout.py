@@ -14,13 +14,13 @@ LONGEST_NAME = 66
 
 
 class Bytes(TypedDict, total=False):
-    """Has either `base64`, or the members of a value in pieces."""
+    """Stored bytes: either inline in `base64`, or as a head, a chain of pieces and a tail."""
 
     base64: str
     head: str
     tail: str
     chain: str
-    length: int  # Of the bytes between head and tail, as is the digest.
+    length: int  # `length` and `sha256` cover only the bytes between head and tail.
     sha256: str
 
 
@@ -40,16 +40,16 @@ class CheckpointRecord(TypedDict):
 
 
 class RunRecord(TypedDict):
-    """The thread as a task's first attempt found it."""
+    """The state of the thread when the task's first attempt began."""
 
-    base: str  # The newest checkpoint, or empty.
-    open: list[str]  # The ids of its interrupts.
-    answered: list[str]  # Those of them that the task answers.
+    base: str  # The id of the newest checkpoint, or "" if there was none.
+    open: list[str]  # The ids of that checkpoint's open interrupts.
+    answered: list[str]  # The ids of the open interrupts that the task answers.
 
 
 class Answer(TypedDict):
-    id: str  # Of its interrupt.
-    index: int  # Among the answers of its node.
+    id: str  # The id of the answered interrupt.
+    index: int  # The position of this answer among its node's answers.
 
 
 class WritesRecord(TypedDict):
@@ -63,7 +63,7 @@ class WritesRecord(TypedDict):
 
 @lru_cache(maxsize=256, typed=True)
 def segment_of(name: str) -> str:
-    """Any string as one short segment of a key."""
+    """Maps any string to one short segment of a key."""
     safe = safe_id(name)
     return safe if len(safe) <= LONGEST_NAME else "~" + hashlib.sha256(safe.encode()).hexdigest()
 
@@ -73,12 +73,12 @@ def last_segment_of(key: str) -> str:
 
 
 def just_after(key: str) -> str:
-    """For `before`, to include the key itself: no segment has a lower character."""
+    """An exclusive upper bound that still includes `key`: no segment has a character below "!"."""
     return key + "!"
 
 
 def thread_prefixes_of(prefix: str) -> list[str]:
-    """The prefixes of the entries of all ids with this prefix, and of some others."""
+    """Key prefixes that cover all threads whose id starts with `prefix`, and possibly others."""
     if not prefix:
         return [THREADS]
     may_be_plain = safe_id(prefix) == prefix or not safe_id(prefix + "x").startswith("@")

@@ -12,7 +12,7 @@ MOST_REQUESTS = 16
 
 
 class Limiter:
-    """A semaphore lives at least as long as a call holds it or waits for it."""
+    """Holds semaphores weakly. Each lives at least as long as a call holds it or waits for it."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -23,7 +23,7 @@ class Limiter:
         with self._lock:
             if (slot := self._blocking.get(thread_id)) is None:
                 slot = self._blocking[thread_id] = threading.Semaphore(MOST_REQUESTS)
-            self._last = slot  # Keeps it for the thread's next step.
+            self._last = slot  # Keeps the semaphore alive for the thread's next step.
             return slot
 
     def aslot(self, thread_id: str) -> asyncio.Semaphore:

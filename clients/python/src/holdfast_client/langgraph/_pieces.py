@@ -1,6 +1,6 @@
-"""Large values are kept in chains of pieces.
+"""Stores large values as chains of pieces, with one item per piece.
 
-A value that has grown at its end continues the chain of the one before.
+A value that has only grown at its end extends the chain of the previous value.
 """
 
 import hashlib
@@ -15,11 +15,12 @@ from ._recent import Recent
 from ._requests import MOST_ROWS, Range, Row, read_ranges
 
 PIECE_BYTES = 512 * 1024
-# These change when a list grows: its length in MessagePack, and its bracket in JSON.
+# The first and last bytes are stored apart from the chain, because they change when a list grows:
+# its length in MessagePack, and its closing bracket in JSON.
 HEAD_BYTES = 5
 TAIL_BYTES = 1
 
-# The largest value of a channel that is kept without pieces, and the same for what never grows.
+# The largest sizes that are stored inline: for a channel's value, and for data that never grows.
 SMALL_VALUE = 1024
 SMALL_RECORD = 64 * 1024
 
@@ -31,7 +32,7 @@ class ChainEnd:
     chain: str
     length: int
     sha256: str
-    last_offset: int  # Of the value's last piece.
+    last_offset: int  # The offset of the value's last piece.
 
 
 @dataclass(frozen=True)
@@ -43,7 +44,7 @@ class Hashed:
 
 
 class MissingPieces(HoldfastError):
-    """The pieces of a value do not have its digest."""
+    """The pieces of a value do not match its digest."""
 
 
 def _base64(data: bytes) -> str:
@@ -55,7 +56,7 @@ def _digest_of(data: bytes | memoryview) -> str:
 
 
 def _hash_start(data: bytes, before: ChainEnd, hashed: Recent[Hashed] | None) -> "hashlib._Hash":
-    """Hashes as many bytes as the previous value had, unless they equal the cached ones."""
+    """Hashes `before.length` bytes after the head. Reuses the cached state if they match."""
     if hashed is not None and (last := hashed.get(before.sha256)):
         hashed.set(before.sha256, None)
         if data.startswith(last.middle, HEAD_BYTES, -TAIL_BYTES):
@@ -105,7 +106,7 @@ class Pieces:
     chains: dict[str, list[Row[bytes]]]
 
     def join(self, stored: Bytes) -> tuple[bytes, ChainEnd | None]:
-        """Raises `MissingPieces` unless the digest is right."""
+        """Reassembles a value. Raises `MissingPieces` if its digest does not match."""
         if "chain" not in stored:
             return b64decode(stored["base64"]), None
         chain, length, digest = stored["chain"], stored["length"], stored["sha256"]
@@ -127,7 +128,7 @@ def read_pieces(keys: ThreadKeys, wanted: Iterable[Bytes]) -> Plan[Pieces]:
     for stored in wanted:
         if "chain" in stored:
             lengths[stored["chain"]] = max(stored["length"], lengths.get(stored["chain"], 0))
-    overhead = MOST_ROWS * 1024  # A page may consist of tiny pieces with their rows.
+    overhead = MOST_ROWS * 1024  # A page may consist of tiny pieces, each with its metadata.
     ranges = [
         Range(
             keys.pieces(chain), before=keys.piece(chain, length), most_bytes=2 * length + overhead

@@ -1,7 +1,7 @@
-"""Plans, and the only code of the checkpointer and the store that does I/O.
+"""Runs plans. This is the only code of the checkpointer and the store that does I/O.
 
-A plan is a generator that yields requests and receives their answers or errors. So one plan serves
-both kinds of clients.
+A plan is a generator that yields requests and receives their results or errors, so the same plan
+works with the blocking and the asyncio client.
 """
 
 from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterator, Sequence
@@ -21,14 +21,14 @@ T = TypeVar("T")
 
 class Write(NamedTuple):
     key: str
-    value: object = None  # None only checks that the item exists.
+    value: object = None  # If None, the operation only checks that the item exists.
     must_be_new: bool = False
     or_skip: bool = False
     deletes: bool = False
-    user_id: str | None = None  # Replaces the user of its commit.
+    user_id: str | None = None  # Overrides the user id of the whole commit.
 
     def operation(self, user_id: str | None) -> Operation:
-        """Encodes the value. The caller has checked whatever comes from the application."""
+        """Builds the operation. The caller has already validated the application's input."""
         path = "items/" + quote(self.key, safe="/@:")
         if self.deletes:
             return Operation("DELETE", path, "write", or_skip=self.or_skip)
@@ -49,7 +49,7 @@ class Commit:
 
 @dataclass(frozen=True)
 class Read:
-    """Its answer is the body of each path."""
+    """A transaction of GETs. The result is the response body for each path."""
 
     paths: Sequence[str]
 
@@ -59,14 +59,14 @@ class Read:
 
 @dataclass(frozen=True)
 class Get:
-    """Its answer is the row of each item that exists, by key."""
+    """A read of several items. The result is the row of each item that exists, by key."""
 
     keys: Sequence[str]
 
 
 @dataclass(frozen=True)
 class Scan:
-    """Its answer is one page of the items with this prefix."""
+    """A listing of items. The result is one page of the items with this prefix."""
 
     prefix: str
     values: bool
@@ -79,12 +79,12 @@ class Scan:
 
 @dataclass(frozen=True)
 class Delete:
-    key: str  # A prefix if it ends in a slash.
+    key: str  # A key that ends in a slash deletes all items with that prefix.
 
 
 @dataclass(frozen=True)
 class Call:
-    """Any other work, in its two forms."""
+    """Any other work, as a blocking function and an async function."""
 
     run: Callable[[Holdfast], object]
     arun: Callable[[AsyncHoldfast], Awaitable[object]]
@@ -105,7 +105,7 @@ Request: TypeAlias = Read | Get | Scan | Commit | Delete | Call
 Plan: TypeAlias = Generator[Request, Any, T]
 Listing: TypeAlias = Generator[Request | Found[T], Any, None]
 Slot: TypeAlias = Callable[[Request], AbstractAsyncContextManager[object]]
-"""What a request holds while it runs."""
+"""Returns the context manager that a request holds while it runs, to limit concurrency."""
 
 
 def _send(hf: Holdfast, request: Request) -> object:
@@ -117,7 +117,7 @@ def _send(hf: Holdfast, request: Request) -> object:
         rows = hf.items.list(**request.options(), consistency="linearizable")
         return rows.page(request.cursor)
     if isinstance(request, Read):
-        # What one read finds must be there for the next, whatever the client's default is.
+        # Always linearizable, so that a read never sees older data than the previous one.
         reply = hf.request("POST", "transactions", body=request.body(), consistency="linearizable")
         return [result["body"] for result in reply.body["results"]]
     if isinstance(request, Commit):

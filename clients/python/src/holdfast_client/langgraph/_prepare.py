@@ -1,4 +1,4 @@
-"""Chooses the input of a task's run, so that it takes effect once however often the task runs."""
+"""Chooses a graph's input, so that it takes effect only once even if the task is retried."""
 
 from dataclasses import replace
 from datetime import datetime
@@ -32,7 +32,7 @@ def _is_by_id(resume: object) -> bool:
 
 
 def _writer_of(task: Task | AsyncTask) -> str:
-    """Each step has its own run of the graph."""
+    """Identifies the graph run: the task, plus the step, because each step has its own run."""
     step = enclosing_step(task._run)
     return f"{task.id} {task.created_at.isoformat()}" + (f" {step.name}" if step else "")
 
@@ -42,9 +42,9 @@ def _is_same_task(writer: str, other: str) -> bool:
 
 
 def _open_interrupts(reader: Reader, rows: list[WritesRow], writer: str) -> Plan[dict[str, bool]]:
-    """For each id, whether another step of the writer's task has raised the interrupt.
+    """Maps each open interrupt's id to whether another step of the writer's task raised it.
 
-    Without those of the writer itself, which a client without run records can have left.
+    Omits the writer's own interrupts, which a client that stores no run records may have left.
     """
     finished = {row.value["task_id"] for row in rows if _is_output(row)}
     asking = [
@@ -66,9 +66,9 @@ def _open_interrupts(reader: Reader, rows: list[WritesRow], writer: str) -> Plan
 def _bind(
     keys: ThreadKeys, resume: Any, is_own: dict[str, bool], given: datetime
 ) -> Plan[list[str]]:
-    """The open interrupts that an answer is for, if its task was created at this time.
+    """Returns the open interrupts that `resume` answers, for a task created at time `given`.
 
-    A task's own interrupts are always later than that, and it can answer them in another step.
+    A task's own interrupts are always newer than that, but it may answer them in another step.
     """
     open_ids = sorted(is_own)
     if resume is None:
@@ -88,16 +88,16 @@ def _with_bound_answers(command: Command[Any], run: RunRecord) -> Command[Any]:
     if _is_by_id(resume):
         answers = {id: resume[id] for id in run["answered"] if id in resume}
     elif len(run["answered"]) > 1:
-        return command  # LangGraph refuses it, and asks for ids.
+        return command  # LangGraph rejects this command, and asks for interrupt ids.
     else:
         answers = dict.fromkeys(run["answered"], resume)
     if run["open"] and not answers:
-        command = Command()  # Its update belongs to an answer that came too late.
+        command = Command()  # Drop the command's update too, because its answer came too late.
     return replace(command, resume=answers or {NO_INTERRUPT: None})
 
 
 def _without_stored_update(command: Command[Any], rows: list[WritesRow], writer: str) -> Any:
-    """LangGraph would add `update` and `goto` to those that an earlier attempt has stored."""
+    """Drops `update` and `goto` if an earlier attempt stored them, or they would apply twice."""
     own = [row for row in rows if row.value.get("writer") == writer]
     if any(row.value["task_id"] == NO_TASK and _is_output(row) for row in own):
         return None if command.resume is None else Command(resume=command.resume)

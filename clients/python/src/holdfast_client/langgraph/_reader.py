@@ -18,7 +18,7 @@ WritesRow = Row[WritesRecord]
 
 
 def range_of(place: Place) -> Range:
-    """The range of the place's checkpoint, or of the newest."""
+    """The key range of the checkpoint at `place`, or of the newest one if `place` names none."""
     if place.checkpoint_id:
         return only(place.keys.checkpoint(place.ns, place.checkpoint_id), PAGE_BYTES)
     return Range(place.keys.checkpoints(place.ns), order="desc", page_rows=1, is_one_page=True)
@@ -26,7 +26,7 @@ def range_of(place: Place) -> Range:
 
 @dataclass(frozen=True)
 class Parts:
-    """What was read for one checkpoint besides the pieces."""
+    """The items that were read for one checkpoint, except its pieces."""
 
     row: CheckpointRow
     writes: list[WritesRow]
@@ -43,7 +43,7 @@ class Parts:
 class Loaded:
     saved: CheckpointTuple
     writes: list[WritesRow]
-    ends: dict[str, ChainEnd]  # Of the channels whose values are in pieces.
+    ends: dict[str, ChainEnd]  # By channel, for the values that are stored in pieces.
 
 
 @dataclass(frozen=True)
@@ -52,13 +52,13 @@ class Reader:
     keys: ThreadKeys
 
     def load(self, rows: Sequence[CheckpointRow]) -> Plan[list[Loaded]]:
-        """Leaves out the checkpoints that are deleted meanwhile."""
+        """Loads the checkpoints, and omits those that are deleted concurrently."""
         all_parts = yield from self._read_parts(rows)
         wanted = [stored for parts in all_parts for stored in parts.all_bytes()]
         pieces = yield from read_pieces(self.keys, wanted)
         loaded = []
         for parts in all_parts:
-            # A value may be missing for good reasons, such as a DeltaChannel that became a list.
+            # A value may be missing legitimately, for example if a DeltaChannel became a list.
             lacks_values = len(parts.values) < len(parts.row.value["channels"])
             if lacks_values and (yield from self._is_deleted(parts.row)):
                 continue
@@ -70,7 +70,7 @@ class Reader:
         return loaded
 
     def metadata_of(self, row: CheckpointRow) -> Plan[Any]:
-        """Empty if the checkpoint is deleted meanwhile."""
+        """Returns the checkpoint's metadata, or {} if it is deleted concurrently."""
         try:
             return (yield from self.read_value(row.value["metadata"]))
         except MissingPieces:
@@ -84,9 +84,9 @@ class Reader:
     def decode_writes(
         self, rows: list[WritesRow], pieces: Pieces, channels: Container[str] | None = None
     ) -> list[PendingWrite]:
-        """In the order in which LangGraph applies them.
+        """Returns the writes in the order in which LangGraph applies them.
 
-        Of two writes with the same task and index, the first counts.
+        If two writes have the same task and index, the first one wins.
         """
         seen = set()
         found: dict[tuple[str, str, int], PendingWrite] = {}
@@ -113,8 +113,8 @@ class Reader:
             writes.append(Range(self.keys.writes(ns, last_segment_of(row.key))))
             value_keys.append({name: self.keys.value(ns, name, at) for name, at in channels})
         distinct = sorted({key for keys in value_keys for key in keys.values()})
-        # A deletion removes the values before the writes. So the writes are complete if the values
-        # are found after them.
+        # Deleting a thread removes its values before its writes. So read the writes first: they are
+        # complete if the values still exist afterwards.
         found = yield from read_ranges([*writes, *map(only, distinct)])
         values = {row.key: row.value for one in found[len(rows) :] for row in one}
         return [

@@ -9,7 +9,7 @@ T = TypeVar("T")
 
 
 class Recent(Generic[T]):
-    """A map that forgets the entries that were not set for the longest time."""
+    """A bounded map that evicts the least recently set entries."""
 
     def __init__(self, most: int, size_of: Callable[[T], int] = lambda _: 1) -> None:
         self._most = most
@@ -23,7 +23,7 @@ class Recent(Generic[T]):
             return self._entries.get(key)
 
     def set(self, key: str, value: T | None) -> None:
-        """None removes the entry, as does a value that is larger than the whole map."""
+        """Sets the entry. None removes it, as does a value that exceeds the map's capacity."""
         with self.lock:
             if key in self._entries:
                 self._size -= self._size_of(self._entries.pop(key))

@@ -15,16 +15,16 @@ MIB = 1 << 20
 MOST_OPERATIONS = 256
 MOST_ROWS = 500
 MOST_BYTES_SENT = 4 * MIB
-MOST_BYTES_READ = 12 * MIB  # Of 16 MiB: the sizes are estimates.
+MOST_BYTES_READ = 12 * MIB  # Well below the limit of 16 MiB, because the sizes are estimates.
 PAGE_BYTES = 3 * MIB // 2
-# More than an operation needs besides its body, with the longest key, user and epoch.
+# An upper bound for an operation's size without its body, given the longest key, user and epoch.
 OPERATION_BYTES = 2048
 
 
 def _batches_of(
     elements: Iterable[T], most_bytes: int, size_of: Callable[[T], tuple[int, int]]
 ) -> Iterator[list[T]]:
-    """`size_of` returns the operations and the bytes of an element."""
+    """Splits `elements` into transactions. `size_of` returns an element's operations and bytes."""
     batch: list[T] = []
     count = size = 0
     for element in elements:
@@ -50,7 +50,7 @@ class Row(Generic[T]):
 
 @dataclass
 class Range:
-    """Some items, and how far they have been read."""
+    """A range of item keys, and the progress of reading it."""
 
     prefix: str
     after: str | None = None
@@ -58,7 +58,7 @@ class Range:
     order: str | None = None
     page_rows: int = MOST_ROWS
     is_one_page: bool = False
-    most_bytes: int = PAGE_BYTES  # What the range holds at most, if that is known.
+    most_bytes: int = PAGE_BYTES  # An upper bound for the range's size, if one is known.
     cursor: str | None = None
     is_read: bool = False
 
@@ -95,7 +95,7 @@ class Range:
 
 
 def only(key: str, most_bytes: int = 4096) -> Range:
-    """The range of one item. Unlike a GET, it also tells the item's user."""
+    """The range that contains only `key`. Unlike a GET, a listing also returns the item's user."""
     return Range(key, before=just_after(key), page_rows=1, is_one_page=True, most_bytes=most_bytes)
 
 

@@ -1,4 +1,4 @@
-"""LangGraph's interface. Each pair of methods runs one plan, with the sync or the async client."""
+"""LangGraph's checkpointer interface. Each sync and async pair of methods runs the same plan."""
 
 import copy
 import os
@@ -35,7 +35,7 @@ T = TypeVar("T")
 
 
 class HoldfastSaver(BaseCheckpointSaver[str]):
-    """Keeps the threads of LangGraph as items below `lg-py/`.
+    """Stores LangGraph's threads as items under `lg-py/`.
 
     `graph.compile(checkpointer=HoldfastSaver(hf))` serves `invoke` and `ainvoke`, with either kind
     of client. The saver remembers the last value's length and digest for `cache_size` channels.
@@ -53,7 +53,7 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
         if serde is not None and not hasattr(serde, "dumps_typed"):
             raise InvalidArgument("serde", "must be a serializer of LangGraph")
         check.integer(1)(cache_size, "cache_size")
-        # LangGraph replaces `serde` in copies of the saver, so nothing else may keep it.
+        # LangGraph replaces `serde` in copies of the saver, so no other object may cache it.
         super().__init__(serde=serde)
         self._hf, self._async_hf = hf.as_sync(), hf.as_async()
         self._cache = Cache(cache_size)
@@ -69,9 +69,9 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
         input: T,
         config: RunnableConfig,
     ) -> tuple[T | None, RunnableConfig]:
-        """The arguments for `invoke` or `stream` in a task's handler.
+        """Returns the input and config to pass to `invoke` or `stream` in a task's handler.
 
-        The run writes with the task's epoch, and a further attempt continues it instead of adding
+        The run's writes are fenced by the task's epoch. A retry continues the run instead of adding
         the input again.
         """
         return run(self._hf, prepare(self._hf.namespace, self.serde, task, input, config))
@@ -101,7 +101,7 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
         before: RunnableConfig | None = None,
         limit: int | None = None,
     ) -> Iterator[CheckpointTuple]:
-        """Thread by thread and namespace by namespace, the newest checkpoint first."""
+        """Lists checkpoints, grouped by thread and then by namespace, newest first."""
         return iterate(self._hf, Selection(self.serde, config, filter, before, limit).listing())
 
     def alist(
@@ -175,7 +175,7 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
         return aiterate(self._async_hf, list_threads(prefix))
 
     def delete_thread(self, thread_id: str) -> None:
-        """It can be repeated if it fails. The thread must not run meanwhile."""
+        """Deletes the thread, which must not run meanwhile. Safe to repeat after a failure."""
         run(self._hf, delete_thread(self._cache, ThreadKeys(text_of(thread_id, "thread_id"))))
 
     async def adelete_thread(self, thread_id: str) -> None:
@@ -183,7 +183,7 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
         await arun(self._async_hf, delete_thread(self._cache, keys))
 
     def delete_idle(self, idle_ms: float) -> int:
-        """Deletes the threads that got no checkpoint in this time, and returns their number."""
+        """Deletes the threads without a new checkpoint for `idle_ms`, and returns their number."""
         return run(self._hf, delete_idle(self._cache, idle_ms))
 
     async def adelete_idle(self, idle_ms: float) -> int:

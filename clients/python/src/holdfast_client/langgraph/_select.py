@@ -39,7 +39,7 @@ class Selection:
         self._left = math.inf if limit is None else limit
 
     def listing(self) -> Listing[CheckpointTuple]:
-        """Thread by thread and namespace by namespace, the newest checkpoint first."""
+        """Yields checkpoints, grouped by thread and then by namespace, newest first."""
         if self._thread_id is not None:
             yield from self._of_thread(ThreadKeys(self._thread_id))
             return

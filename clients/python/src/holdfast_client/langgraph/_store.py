@@ -32,7 +32,7 @@ class HoldfastStore(BaseStore):
 
     `graph.compile(store=HoldfastStore(hf))` serves `invoke` and `ainvoke`, with either kind of
     client. `user` returns the `user_id` for the memories of a namespace. Erasing a user deletes
-    only memories that have it. `index` turns on semantic search.
+    only the memories with that `user_id`. `index` turns on semantic search.
     """
 
     def __init__(
@@ -64,7 +64,7 @@ class HoldfastStore(BaseStore):
         return await arun(self._async_hf, self._plan(list(ops)), self._slot)
 
     def _slot(self, request: Request) -> asyncio.Semaphore:
-        """A slow model delays only the calls that use it."""
+        """The model has its own semaphore, so a slow model delays only the calls that use it."""
         return self._limiter.aslot("model" if isinstance(request, Embed) else "cluster")
 
     def reindex(self, namespace: tuple[str, ...]) -> int:

@@ -40,7 +40,7 @@ _check_config = check.fields(
 
 class HoldfastIndexConfig(IndexConfig):
     model: str
-    """A search uses only the vectors that were stored with this name."""
+    """The model's name. A search uses only the vectors that were stored under this name."""
 
 
 class StoreIndex:
@@ -54,7 +54,7 @@ class StoreIndex:
 
     def _texts_of(self, memory: Stored) -> list[str]:
         paths = self._paths if memory.get("index") is None else memory["index"] or []
-        value = json.loads(encode(memory["value"]))  # As `reindex` would read it.
+        value = json.loads(encode(memory["value"]))  # Normalize to the form that `reindex` reads.
         texts = (text for path in paths for text in get_text_at_path(value, path))
         return [text for text in dict.fromkeys(texts) if text.strip()]
 
@@ -86,7 +86,7 @@ class StoreIndex:
 
     def search(self, query: str, op: SearchOp) -> Plan[list[SearchItem]]:
         prefix, model = prefix_of(op.namespace_prefix), self._embeddings
-        compile_filter(op.filter)  # For the same errors as without a query.
+        compile_filter(op.filter)  # Only validates, to raise the same errors as without a query.
         check.integer()(op.offset, "offset")
         check.integer()(op.limit, "limit")
         check.integer(0, MOST_ROWS)(op.offset + op.limit, "offset + limit")
@@ -116,7 +116,7 @@ class StoreIndex:
 
     def _patch(self, row: ItemRow) -> Plan[bool]:
         patch = {self._field: row.value[self._field]}
-        with suppress(PreconditionFailed, NotFound):  # It has changed since the scan.
+        with suppress(PreconditionFailed, NotFound):  # The item has changed since the scan.
             yield Call(
                 lambda hf: hf.items.patch(row.key, patch, if_match=row.revision),
                 lambda hf: hf.items.patch(row.key, patch, if_match=row.revision),
@@ -139,7 +139,7 @@ class StoreIndex:
             for row in page.items:
                 memory_of(Item, row)
             rows = [row for row in page.items if self._lacks_vectors(row.value)]
-            # A model can reject one text, or their number. Any other error comes again below.
+            # The model may reject one text, or the batch size. Any other error recurs below.
             with suppress(Exception):
                 yield from self.embed([row.value for row in rows])
             for row in rows:

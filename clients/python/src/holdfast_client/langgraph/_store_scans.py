@@ -53,7 +53,7 @@ def _read_namespaces(keys: list[str]) -> Plan[list[Namespace]]:
     rows = yield Get(keys)
     found = [memory_of(Item, row).namespace for row in rows.values()]
     for key in keys:
-        if key not in rows:  # It was deleted after the scan, but its namespace may have others.
+        if key not in rows:  # Deleted since the scan, but its namespace may have other items.
             siblings = yield from read_range(Range(siblings_of(key), page_rows=1, is_one_page=True))
             found += [tuple(row.value["namespace"]) for row in siblings]
     return found

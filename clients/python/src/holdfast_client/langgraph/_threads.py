@@ -43,7 +43,7 @@ def delete_thread(cache: Cache, keys: ThreadKeys) -> Plan[None]:
 
 
 def _cluster_time() -> Plan[datetime | None]:
-    """A time that the cluster has reached. This machine's clock may be wrong."""
+    """Returns a time that the cluster has reached, because this machine's clock may be wrong."""
     key = CLOCKS + new_id()
     try:
         yield Commit([Operation("PUT", f"items/{key}?ttl_ms=600000", "write", {}, b"0", True)])
@@ -56,7 +56,8 @@ def _cluster_time() -> Plan[datetime | None]:
         if key in rows:
             written: datetime = rows[key].updated_at
             return written
-    times, entries = [], Range(THREADS)  # Deleting must still work when there is no room.
+    # Fall back to the newest thread's time, so that deleting works even when storage is full.
+    times, entries = [], Range(THREADS)
     while not entries.is_read:
         times += [_thread_of(entry).updated_at for entry in (yield from entries.next_page())]
     return max(times, default=None)

@@ -33,7 +33,7 @@ class DumpedWrite(NamedTuple):
 
 
 class Writer:
-    """Its methods serialize at once, because the graph continues while their plans wait."""
+    """Serializes when a method is called, not when its plan runs: the graph continues meanwhile."""
 
     def __init__(self, serde: SerializerProtocol, cache: Cache, config: RunnableConfig) -> None:
         self._serde = serde
@@ -79,12 +79,13 @@ class Writer:
             DumpedWrite(WRITES_IDX_MAP.get(channel, i), channel, *self._dump(value))
             for i, (channel, value) in enumerate(writes)
         ]
-        # LangGraph takes a task with any ordinary write for finished, so these are one item. An
-        # error, an interrupt and the other special writes each replace the one before.
+        # LangGraph treats a task with any ordinary write as finished, so those writes share one
+        # item. Each special write, such as an error or interrupt, replaces the previous one of its
+        # kind.
         ordinary = [dump for dump in dumps if dump.position >= 0]
         special = {dump.channel: [dump] for dump in dumps if dump.position < 0}
         if self._attempt is not None and ERROR in special and not ordinary:
-            # The next attempt brings the answer again. With a stored one, it would count twice.
+            # The next attempt sends the answer again, so storing it would make it count twice.
             special.pop(RESUME, None)
 
         first = [Write(keys.entry, {"thread_id": keys.thread_id}, must_be_new=True, or_skip=True)]
@@ -106,7 +107,7 @@ class Writer:
 
     def _dump(self, value: object) -> Dump:
         kind, data = self._serde.dumps_typed(value)
-        return kind, bytes(data)  # A bytearray of the state could change after its digest is made.
+        return kind, bytes(data)  # Copy, because a bytearray could change after it is hashed.
 
     def _write_checkpoint(
         self,
@@ -146,7 +147,7 @@ class Writer:
             self._cache.ends.set(prefix, end)
 
     def _write(self, first: list[Write], last: list[Write]) -> Plan[None]:
-        """A config without a user, such as that of a snapshot, writes for the thread's user."""
+        """Commits the writes. If the config has no user, as in a snapshot's, uses the thread's."""
         if not last:
             return
         entry = self._keys.entry
