@@ -1,4 +1,4 @@
-"""The history that a handler sees: the stored items, with the changes that wait in its effects."""
+"""The history that a handler sees: the stored items, plus its uncommitted effects."""
 
 import asyncio
 import json
@@ -15,7 +15,7 @@ from ._log import Log
 
 class Addition(NamedTuple):
     items: list[bytes]
-    """Encoded, so that no caller can change them."""
+    """Stored as JSON bytes, so that no caller can change them."""
     effects: list[int]
 
 
@@ -37,7 +37,8 @@ class Changes:
     )
 
 
-# All sessions of one attempt share its changes. These must not refer to the task, or it would stay.
+# All sessions of one attempt share its changes. A value must not refer to the task, or the weak key
+# would never be collected.
 _changes: WeakKeyDictionary[Operations, Changes] = WeakKeyDictionary()
 
 
@@ -81,7 +82,7 @@ class Deferred:
             self._set_cut(Cut(0, 0, self._log.clear_in(self._task.effects)))
 
     def _turn(self) -> asyncio.Lock:
-        """Calls that overlap take effect in the order in which they were made."""
+        """Returns the lock that makes overlapping calls take effect in call order."""
         return self._changes.locks[asyncio.get_running_loop()]
 
     def _add(self, items: list[bytes]) -> None:

@@ -1,4 +1,4 @@
-"""The items of a conversation as the events of a session."""
+"""Stores the items of a conversation as the events of a session."""
 
 import math
 from collections.abc import Sequence
@@ -46,7 +46,7 @@ class Log:
     async def read_events(
         self, limit: float, before_seq: int | None = None
     ) -> tuple[list[Event], int]:
-        """The last `limit` items before a number, the oldest first, and the end of the log."""
+        """Returns the last `limit` items before `before_seq`, oldest first, and `last_seq`."""
         events: list[Event] = []
         last_seq = None
         rows = int(min(limit, MOST_ROWS))
@@ -72,7 +72,7 @@ class Log:
         return events[: None if limit == math.inf else int(limit)][::-1], last_seq or 0
 
     def add_in(self, tx: Operations, items: Sequence[Any]) -> list[int]:
-        """Returns the indexes of the operations."""
+        """Adds the appends to `tx`, and returns the indexes of those operations."""
         events: list[NewEvent] = [{"type": EVENT_TYPE, "data": item} for item in items]
         return [
             tx.sessions.append(self._id, events[i : i + MOST_EVENTS], create=self._fields)
@@ -80,7 +80,7 @@ class Log:
         ]
 
     def clear_in(self, tx: Operations) -> int:
-        """The session stays, because the id of a deleted one is refused for a day."""
+        """Removes all events, but keeps the session: a deleted id cannot be reused for a day."""
         return tx.sessions.rewind(self._id, 0, or_skip=True)
 
     def cut_in(self, tx: Operations, seq: int, last_seq: int) -> int:

@@ -1,4 +1,4 @@
-"""The SDK's interface."""
+"""The session interface of the OpenAI Agents SDK."""
 
 import math
 from typing import Any, Self, cast
@@ -32,11 +32,11 @@ class HoldfastSession:
     """Keeps a conversation as a session with one event for each item.
 
     Use it as `Runner.run(agent, text, session=HoldfastSession(hf, "chat-7"))`, with either kind of
-    client. The id is any string. `user_id` and `ttl_ms` apply when the first items create it.
+    client. `id` may be any string. `user_id` and `ttl_ms` apply when the session is created.
     """
 
     session_id: str
-    """The id in Holdfast: for tasks, and to follow the session."""
+    """The session's id in Holdfast. Use it to create tasks and to follow the session."""
     session_settings: SessionSettings | None
 
     def __init__(
@@ -65,19 +65,19 @@ class HoldfastSession:
         ttl_ms: float | None = None,
         session_settings: SessionSettings | dict[str, Any] | None = None,
     ) -> Self:
-        """The task's session. Changes are stored when the task completes, so exactly once."""
+        """Returns the task's session. Its changes commit exactly once, when the task completes."""
         if not isinstance(task, Task | AsyncTask):
             raise InvalidArgument("task", "must be the task that a worker's handler got")
         if task.session_id is None:
             raise InvalidArgument("task.session_id", "is None: create the task with a session_id")
         fields = _fields_of(task.user_id if user_id is None else user_id, ttl_ms)
         session = cls(task.client, task.session_id, session_settings=session_settings)
-        session.session_id = task.session_id  # It has already passed safe_id().
+        session.session_id = task.session_id  # The id has already passed through safe_id().
         session._history = Deferred(task, Log(task.client.as_async(), task.session_id, fields))
         return session
 
     async def get_items(self, limit: int | None = None) -> list[TResponseInputItem]:
-        """All items, or the last `limit`, which defaults to that of the settings; oldest first."""
+        """Returns the items, oldest first: all, or the last `limit` (default: the settings')."""
         if limit is None and self.session_settings is not None:
             limit = self.session_settings.limit
         check.keywords({"limit": limit}, LIMIT)
