@@ -22,7 +22,7 @@ _PLAIN = str, bytes, Number, date, time, timedelta, UUID
 
 
 def _attributes(value: Any) -> dict[str, Any]:
-    state: Any = object.__getstate__(value)  # A pair if the class has slots.
+    state: Any = object.__getstate__(value)  # This returns a pair of dicts if the class has slots.
     return {
         name: member
         for part in (state if isinstance(state, tuple) else [state])
@@ -32,7 +32,7 @@ def _attributes(value: Any) -> dict[str, Any]:
 
 
 def _members(value: Any, is_root: bool) -> Collection[Any] | None:
-    """None for other objects, such as pools and locks, which other tasks change all the time."""
+    """The members of plain data. None for objects such as pools and locks, which always change."""
     if isinstance(value, dict | list | tuple | deque | set | frozenset):
         return value
     if isinstance(value, (*_PLAIN, type, AbstractAgent, Model)):  # Agents are dataclasses too.
@@ -42,7 +42,7 @@ def _members(value: Any, is_root: bool) -> Collection[Any] | None:
 
 
 def _flatten(deps: Any) -> list[Any]:
-    """Breadth first, with each container's length in its place. A key counts as a value."""
+    """Flattens `deps` breadth first, replacing containers by their lengths. Keys are included."""
     values = [deps]
     for i, value in enumerate(values):
         if (members := _members(value, i == 0)) is not None:
@@ -57,7 +57,7 @@ def _is_same(old: Any, new: Any) -> bool:
 
 
 class Snapshot:
-    """An exception counts as no change: another thread can resize a dict while it is read."""
+    """A copy of `deps` for comparison. Errors count as no change: a thread may resize a dict."""
 
     def __init__(self, deps: Any) -> None:
         self._deps = deps

@@ -32,7 +32,7 @@ Policy = Mapping[str, Any]
 MODEL_OPERATIONS = (engine.ModelRequestId, engine.ModelCompactMessagesId, engine.ModelCountTokensId)
 LATE_TOOLSET = "$late"
 REFUSALS = {"approval_required", "model_retry", "validation_error", "tool_failed", "run_cancelled"}
-"""These outcomes discard effects. Those of `call_deferred` stay, because they start the work."""
+"""These tool outcomes discard effects. `call_deferred` keeps them, because they start its work."""
 
 
 @dataclass
@@ -61,7 +61,7 @@ _steps_of_tool: ContextVar[list[str]] = ContextVar("holdfast_steps_of_tool")
 def durable(
     task: AsyncTask, *, name: str | None = None, draft: DraftWriter | None = None
 ) -> Iterator[None]:
-    """Within it, the model calls and tool calls of agents with `HoldfastDurability` are steps."""
+    """Within this block, agents with `HoldfastDurability` run model and tool calls as steps."""
     if not isinstance(task, AsyncTask):
         raise InvalidArgument("task", "must be the AsyncTask of an `async def` handler")
     token = _scope.set(_Scope(task, name, draft))
@@ -76,7 +76,7 @@ def durable(
 
 
 def current_step() -> Step | None:
-    """The step of the tool that calls this, for its `key` and `effects`. None outside a step."""
+    """In a tool, returns its step, which has `key` and `effects`. Returns None outside a step."""
     return enclosing_step(scope.task._run) if (scope := _scope.get(None)) else None
 
 
@@ -106,12 +106,13 @@ class _Backend(engine.JournalCallableOperationBackend[Policy]):
         config: Policy,
     ) -> object:
         if isinstance(operation_id, engine.EventStreamHandlerId) and self._owner.writes_draft:
-            return await body()  # It ignores these events, so they need no record.
+            return await body()  # write_draft() ignores these events, so they need no record.
         scope, kind, label = _scope.get(), "other", name.removeprefix(f"{self._owner.name}__")
         if isinstance(operation_id, engine.ModelRequestId):
             kind, label = "model", ""
         elif isinstance(operation_id, engine.ToolsetCallToolId):
-            # A worker of release 0.5.0 would fail on a record `tool` that it does not use.
+            # Late toolsets use the kind `call`, because a worker of release 0.5.0 would fail on a
+            # `tool` record that it does not replay.
             kind, label = "call" if operation_id.toolset_id == LATE_TOOLSET else "tool", ""
         contexts = [each for each in cache_key if isinstance(each, ai.RunContext)]
         journal, steps = scope.journal(self._owner.name), steps_of(scope.task._run)
@@ -173,8 +174,8 @@ async def _execute(
             value = await body()
     except Exception as error:
         is_of_model = isinstance(error, ai.ModelAPIError | ai.FallbackExceptionGroup)
-        # The errors of a tool are never flagged, even if it has called a model, because each try
-        # would repeat the tool. A streamed call also runs the application's event handler.
+        # Flag only a model call's errors as an outage. Waiting would repeat a tool, even one that
+        # called a model. A streamed call's other errors may come from the event handler.
         is_model_call = isinstance(operation, MODEL_OPERATIONS)
         if is_of_model or engine.is_non_retryable(error):
             failure = as_failure(error)
@@ -204,7 +205,7 @@ class _LateLeaf(ai.WrapperToolset[Any]):
 
 @dataclass
 class _InSteps(ai.WrapperToolset[Any]):
-    """A toolset that Pydantic AI does not hand to the engine: a late one, or one of a new class."""
+    """Runs tools as steps for toolsets that the engine misses: added late, or of a custom class."""
 
     owner: "HoldfastDurability"
 
@@ -217,13 +218,13 @@ class _InSteps(ai.WrapperToolset[Any]):
     ) -> Any:
         owner, toolset = self.owner, self.wrapped
         if owner.records(tool.tool_def, ctx.tool_call_id):
-            # It is built for each call, because a run can replace its toolsets at each turn.
+            # Built for each call, because a run can replace its toolsets at each turn.
             toolset = owner._build_function_toolset(cast(Any, _LateLeaf(toolset)))
         return await toolset.call_tool(name, tool_args, ctx, tool)
 
 
 class HoldfastDurability(engine.BaseDurabilityCapability[Any]):
-    """`model_step` and `tool_step` are retry options of `task.step()`."""
+    """Runs an agent's calls as steps. `model_step` and `tool_step` are their retry options."""
 
     engine_spec = engine.DurabilityEngineSpec(
         engine_name="Holdfast",
@@ -271,10 +272,11 @@ class HoldfastDurability(engine.BaseDurabilityCapability[Any]):
 
     def get_wrapper_toolset(self, toolset: ai.AbstractToolset[Any]) -> ai.AbstractToolset[Any]:
         toolset = super().get_wrapper_toolset(toolset) or toolset
-        # That method is private, so a later Pydantic AI may lack it. wrap_tool_execute then warns.
+        # _build_function_toolset is private and may disappear. wrap_tool_execute() then warns.
         if not (self.in_durable_context and hasattr(self, "_build_function_toolset")):
             return toolset
-        return toolset.visit_and_replace(lambda leaf: _InSteps(leaf, self))  # Not the engine's own.
+        # This skips the toolsets that the engine has already wrapped.
+        return toolset.visit_and_replace(lambda leaf: _InSteps(leaf, self))
 
     async def wrap_tool_execute(
         self,
@@ -296,7 +298,9 @@ class HoldfastDurability(engine.BaseDurabilityCapability[Any]):
         _steps_of_tool.get([]).extend(steps)
         if self.in_durable_context:
             _usage.note_tool_call(ctx)
-        is_own = tool_def.tool_kind is not None  # Loading a capability, for one, has to repeat.
+        # Pydantic AI's own tools, such as the one that loads a capability, must run again in a
+        # replay.
+        is_own = tool_def.tool_kind is not None
         is_expected = is_own or steps or not self.records(tool_def, call.tool_call_id)
         if not is_expected and tool_def.name not in self._reported_tools:
             self._reported_tools.add(tool_def.name)

@@ -11,7 +11,7 @@ from .._causes import explained
 
 
 def as_failure(error: Exception) -> Fail:
-    """Adds the retry policy, under the name of the error's nearest class in Pydantic AI."""
+    """Wraps `error` in a Fail with its retry policy, named after its nearest Pydantic AI class."""
     names = [each.__name__ for each in type(error).__mro__]
     name = next((each for each in names if hasattr(exceptions, each)), names[0])
     delay_s = model_error_retry_after(error, maximum=LONGEST_BACKOFF_MS / 1000)
@@ -23,9 +23,9 @@ def as_failure(error: Exception) -> Fail:
 
 
 def restored(failure: StepFailed) -> StepFailed:
-    """The same failure, which is also an instance of its class in Pydantic AI, for fallbacks."""
+    """Rebuilds the failure as an instance of its Pydantic AI class too, so that fallbacks match."""
     known = getattr(exceptions, failure.type, None)
-    if known is exceptions.FallbackExceptionGroup:  # Its members are not stored.
+    if known is exceptions.FallbackExceptionGroup:  # The group's members are not stored.
         members = [ModelAPIError("", failure.message)]
         group: StepFailed = known.__new__(
             type(failure.type, (StepFailed, known), {}), failure.message, members

@@ -15,11 +15,11 @@ from .._background.steps import Steps
 from .._errors import logger
 
 QUESTION = "$question"
-"""The member of a model's record with the fingerprint of its prompt."""
+"""The key in a model call's record that holds the fingerprint of its prompt."""
 
 
 def fingerprint_of(messages: Sequence[ModelMessage]) -> str:
-    """Of the text in the last user message."""
+    """Hashes the text of the last user message."""
     parts = (part for message in reversed(messages) for part in reversed(message.parts))
     content = next((part.content for part in parts if isinstance(part, UserPromptPart)), "")
     texts = [
@@ -31,7 +31,7 @@ def fingerprint_of(messages: Sequence[ModelMessage]) -> str:
 
 
 def _short(text: str, most: int) -> str:
-    """A step's name has at most 128 bytes, and a model can choose any id for a tool call."""
+    """Hashes long or non-ASCII text: step names have 128 bytes, and models choose any call id."""
     is_plain = re.fullmatch(rf"[ -~]{{1,{most}}}", text)
     return text if is_plain else hashlib.sha256(text.encode(errors="replace")).hexdigest()[:32]
 
@@ -43,18 +43,21 @@ class Journal:
         self.has_called_model = False
         """Whether the latest model call was executed, and not replayed."""
         self.is_old = False
-        """Release 0.5.0 has run this agent, so a call without a record may have executed."""
+        """True if release 0.5.0 ran this agent, so a call without a record may have executed."""
         self._is_running = False
         self._turn = 0  # The number of model calls.
         self._counts = Counter[str]()
         self._used: set[str] = set()
         self._history = History()
-        self._stored: dict[tuple[str, int], set[str]] | None = None  # By kind and turn.
-        self._displaced: dict[str, str] = {}  # By fingerprint: steps that went to another prompt.
+        # Stored step names, by kind and turn.
+        self._stored: dict[tuple[str, int], set[str]] | None = None
+        # Steps that were replayed for a different prompt, by the fingerprint of their original
+        # prompt.
+        self._displaced: dict[str, str] = {}
 
     @asynccontextmanager
     async def running(self, steps: Steps) -> AsyncIterator[None]:
-        """Parallel runs would get each other's stored responses."""
+        """Wraps one agent run. Rejects parallel runs, which would get each other's responses."""
         if self._is_running:
             remedy = "put each run into its own durable(task, name=...)"
             steps.misuse(f"agent {self._prefix!r}", f"runs twice at the same time: {remedy}")
@@ -70,7 +73,7 @@ class Journal:
             await asyncio.wait([asyncio.wrap_future(loading)])
         if self._stored is not None:
             return
-        # Without a history, the run has ended, and the next step says so.
+        # If the history is missing, the run has ended, and the next step raises RunEnded.
         self._history, self._stored = steps.history or History(), {}
         for name in self._history.positions:
             if found := re.match(rf"{re.escape(self._prefix)}/(model|tool|call)/(\d+)", name):
@@ -84,18 +87,18 @@ class Journal:
         return name in self._history.positions
 
     def peek(self, name: str) -> Any:
-        """The value of such a step, until it is replayed."""
+        """Returns the stored value of a step that has not been replayed yet, or None."""
         return (outcome := self._history.outcomes.get(name)) and outcome.result
 
     def is_recorded(self, kind: str, label: str) -> bool:
-        """Whether a call of a kind that release 0.5.0 did not record has to be a step."""
+        """Whether to run the call as a step. Release 0.5.0 did not record calls of this kind."""
         return not self.is_old or self.has(self._first_name_of(kind, label))
 
     def _first_name_of(self, kind: str, label: str) -> str:
         return f"{self._prefix}/{kind}/{self._turn}" + (label and f"/{_short(label, 60)}")
 
     def name_of(self, kind: str, label: str) -> str:
-        """The names of models and tools are left out, so a deployment can change them."""
+        """Names the next step. Omits model and tool names, so a deployment can change them."""
         if kind == "model":
             self._turn, self.has_called_model = self._turn + 1, False
         name = self._first_name_of(kind, label)
@@ -105,9 +108,9 @@ class Journal:
         return name
 
     def check_question(self, steps: Steps, name: str, asked: str) -> None:
-        """Prompts contain the time, and deployments reword them, so a difference only warns.
+        """Warns if the prompt differs from the stored one, as it may with a timestamp or new code.
 
-        A mix-up is proved when a question is asked whose answer another one has received.
+        Fails the task only on a proven mix-up: this prompt's stored answer went to another prompt.
         """
         stored = (self.peek(name) or {}).get(QUESTION)
         if stored == asked or (stored is None and self.has(name)):

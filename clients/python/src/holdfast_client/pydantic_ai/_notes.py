@@ -1,4 +1,4 @@
-"""What JSON loses of an output, although the decoded value is equal to the original."""
+"""Preserves details of an output that JSON loses and `==` ignores: unset fields and time zones."""
 
 import json
 from collections import deque
@@ -15,7 +15,7 @@ Notes = dict[str, Any]
 
 
 def _members(value: Any, path: str) -> dict[str, tuple[Any, Any]]:
-    """Each key and member, by a path that is the same in every process."""
+    """Returns the (key, member) pairs of `value`, by a path that is the same in every process."""
     members: dict[Any, Any] = {}
     if isinstance(value, BaseModel):
         members = {name: vars(value).get(name) for name in type(value).model_fields}
@@ -52,12 +52,12 @@ def _with_member(value: Any, key: Any, member: Any) -> Any:
     elif isinstance(value, BaseModel) and value.model_extra and key in value.model_extra:
         value.model_extra[key] = member
     else:
-        object.__setattr__(value, key, member)  # It may be frozen.
+        object.__setattr__(value, key, member)  # The object may be frozen.
     return value
 
 
 def _in_zone(value: datetime, key: str) -> datetime | None:
-    """None if this machine lacks the zone, or if its rules would change the time of day."""
+    """Converts to zone `key`. None if it is unknown here, or would change the time of day."""
     try:
         local = value.astimezone(ZoneInfo(key))
     except (ZoneInfoNotFoundError, ValueError, OverflowError, OSError):
@@ -81,7 +81,7 @@ def restore(value: Any, notes: Notes, losses: list[str], path: str = "") -> Any:
 
 
 def losses_of(original: Any, copy: Any, path: str = "") -> Iterator[str]:
-    """How an equal copy differs from its original."""
+    """Yields the differences between `original` and a copy that compares equal to it."""
     where = f"at {path or '/'}"
     if type(original) is not type(copy) and isinstance(original, type(copy)):
         yield f"the class {type(original).__name__} {where}"
@@ -100,4 +100,4 @@ def losses_of(original: Any, copy: Any, path: str = "") -> Iterator[str]:
         if inner in copies and member == copies[inner][1]:
             yield from losses_of(member, copies[inner][1], inner)
         else:
-            yield f"the value at {inner}"  # The `==` of its class ignores it.
+            yield f"the value at {inner}"  # The class's `==` ignores this member.

@@ -80,7 +80,7 @@ def _fits(record: Record) -> bool:
 
 
 def _may_call_function(context: OutputContext) -> bool:
-    """`has_function` omits the action of a choice."""
+    """Whether an output function may run. `has_function` is False for the action of `Choices`."""
     is_choice = getattr(context.output_type, "__module__", "") == "pydantic_ai.output"
     # StructuredDict() makes its classes in the same module.
     return context.has_function or (is_choice and not hasattr(context.output_type, "keys"))
@@ -88,7 +88,7 @@ def _may_call_function(context: OutputContext) -> bool:
 
 @dataclass
 class Output:
-    """One output of the model, on its way through the output function and the validators."""
+    """Runs or replays the output function and the validators for one output of the model."""
 
     task: AsyncTask
     journal: Journal
@@ -110,13 +110,13 @@ class Output:
         if (record := self.journal.peek(self._name)) is not None and "retry" not in record:
             try:
                 value = _unpack(record)
-            except Exception as error:  # Its class was renamed or changed.
+            except Exception as error:  # The value's class was renamed or changed.
                 self._warn_of_repetition("cannot be decoded", error)
                 record = None
             else:
                 value = self._restored(value, record)
         if record is None:
-            return await self._execute()  # Its step is replayed.
+            return await self._execute()  # Only the functions run again; the step is replayed.
         if runs_again := record.get("again") and not self._has_function:
             await self._validate_again("retry" in record, value)
         await self.task.step(self._name, lambda _: record)
@@ -136,11 +136,12 @@ class Output:
         record, deps = None, Snapshot(self.ctx.deps)
         with watching() as watch, _usage.measuring_output(self.ctx) as usage:
             value, refusal = await self._verdict()
-        # Null means "run again": code with steps is durable, and its effects must come again.
+        # A None record means "run again". Code that used the task replays its own steps, and must
+        # add its effects again.
         if not watch.has_used_task:
             try:
                 record = ({"retry": str(refusal)} if refusal else self._record_of(value)) | usage
-            except Exception as error:  # Any class can have code that refuses, also in `==`.
+            except Exception as error:  # Any class can raise in its serializer, or even in `==`.
                 self._warn_of_repetition("cannot be stored", error)
         if record is not None and deps.has_changed():
             self.warn_once(FUNCTION_CHANGED_DEPS if self._has_function else VALIDATOR_CHANGED_DEPS)
@@ -152,8 +153,12 @@ class Output:
         return value
 
     async def _validate_again(self, was_refused: bool, stored: Any) -> None:
-        """Only for the changes to `deps`: somebody may have approved the stored output."""
-        with _usage.measuring_output(self.ctx):  # So that no parallel output is charged for it.
+        """Reruns the validators only for their changes to `deps`.
+
+        The stored output still counts, because a user may have approved it.
+        """
+        # Keeps this usage from being charged to a parallel output.
+        with _usage.measuring_output(self.ctx):
             value, refusal = await self._verdict()
         if (refusal is not None) != was_refused or value != stored:
             self._warn(
@@ -189,7 +194,7 @@ class Output:
 
     @contextmanager
     def _reporting_losses(self) -> Iterator[list[str]]:
-        """No problem with the notes may make a function run again, because it may have paid."""
+        """Only warns about errors in the notes: rerunning a function might repeat a payment."""
         losses: list[str] = []
         try:
             yield losses

@@ -1,4 +1,4 @@
-"""Records what a tool or an output function adds to `ctx.usage`, for a replay to add too."""
+"""Records what a tool or an output function adds to `ctx.usage`, so that a replay adds it too."""
 
 import copy
 from collections.abc import Iterator
@@ -69,14 +69,14 @@ class _View(RunUsage):
 
 @dataclass
 class _Outputs:
-    """The output functions that are running with one usage."""
+    """The running output functions that share one RunUsage."""
 
     explained: RunUsage
-    """The usage without what these have added."""
+    """The shared usage, minus what these functions have added."""
     count: int = 0
 
 
-_outputs: dict[int, _Outputs] = {}  # By the id of the members, which views share.
+_outputs: dict[int, _Outputs] = {}  # By the id of the usage's __dict__, which its views share.
 
 
 def _explain(shared: RunUsage, change: RunUsage) -> None:
@@ -92,7 +92,7 @@ def _members_for(added: RunUsage) -> dict[str, Any]:
 
 @contextmanager
 def measuring(ctx: RunContext[Any]) -> Iterator[dict[str, Any]]:
-    """`ctx` belongs to one tool call. After the block, the dict has the members for its record."""
+    """Measures one tool call's usage. After the block, the dict has the fields for its record."""
     shared, added, members = ctx.usage, RunUsage(), dict[str, Any]()
     ctx.usage = _View(shared, added)
     try:
@@ -104,7 +104,7 @@ def measuring(ctx: RunContext[Any]) -> Iterator[dict[str, Any]]:
 
 @contextmanager
 def measuring_output(ctx: RunContext[Any]) -> Iterator[dict[str, Any]]:
-    """An output function gets another `ctx`, so it is charged what no parallel tool has added."""
+    """Measures an output function, which gets another `ctx`, as the usage that no tool added."""
     shared, members = ctx.usage, dict[str, Any]()
     outputs = _outputs.setdefault(id(vars(shared)), _Outputs(copy.deepcopy(shared)))
     outputs.count += 1
@@ -120,7 +120,7 @@ def measuring_output(ctx: RunContext[Any]) -> Iterator[dict[str, Any]]:
 
 
 def note_tool_call(ctx: RunContext[Any]) -> None:
-    """Pydantic AI has counted a successful call, as it does in a replay too."""
+    """Accounts for a successful tool call, which Pydantic AI counts itself, even in a replay."""
     _explain(ctx.usage, RunUsage(tool_calls=1))
 
 
