@@ -1,4 +1,4 @@
-"""The node that all tests of a process share. It stops however this process ends."""
+"""The node that all tests of a process share. It stops even if the process is killed."""
 
 import atexit
 import subprocess
@@ -18,7 +18,7 @@ def _failure(program: str, cause: object) -> RuntimeError:
 
 def _stop(process: subprocess.Popen[str]) -> None:
     with process:
-        process.terminate()  # Closing its input is not enough if a forked child also has it.
+        process.terminate()  # Closing stdin is not enough if a forked child also holds the pipe.
 
 
 class DevNode:
@@ -28,7 +28,7 @@ class DevNode:
         self._url = ""
 
     def url(self) -> str:
-        """Starts the node unless it is running."""
+        """Returns the node's URL, and starts the node first if it is not running."""
         with self._mutex:
             if self._process is None or self._process.poll() is not None:
                 self._start(variable("HOLDFASTD") or "holdfastd")
@@ -43,7 +43,8 @@ class DevNode:
                     stdout=subprocess.PIPE,
                     stderr=log,
                     text=True,
-                    start_new_session=True,  # It can clean up after the runner's group is killed.
+                    # So the node can clean up if the runner's group is killed.
+                    start_new_session=True,
                 )
             except OSError as error:
                 raise _failure(program, error.strerror) from None
