@@ -1,4 +1,4 @@
-// Accounts, the login, and the short JWTs with which a page may read its user's chats on the nodes.
+// Accounts, the login, and the short-lived JWTs that let a page read its user's chats directly from the nodes.
 import { createPrivateKey, randomUUID, scrypt, timingSafeEqual } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { promisify } from 'node:util'

@@ -1,4 +1,4 @@
-// The web server. It does all writes for the page, which reads from the nodes by itself.
+// The web server. It makes all writes for the page, which reads directly from the nodes.
 import { fileURLToPath } from 'node:url'
 import express from 'express'
 import { Holdfast } from 'holdfast-client'
@@ -17,7 +17,7 @@ function textOf({ body }) {
   return text && text.length <= 8000 ? text : refuse(400, 'A message needs 1 to 8000 characters.')
 }
 
-// A worker that is cancelled still appends its half answer. Wait for that, or it would land behind the next question.
+// A cancelled task still appends its partial answer. Wait for that, or it would land after the next question.
 async function stop(chat) {
   for await (const task of hf.tasks.list({ session_id: chat.id })) {
     if (task.lane !== chat.id || !['queued', 'running'].includes(task.status)) continue

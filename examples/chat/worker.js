@@ -1,4 +1,4 @@
-// The assistant. What a handler adds to task.effects is written together with the end of its task, so exactly once.
+// The assistant's worker. A handler's task.effects commit together with the task's completion, so exactly once.
 import { Holdfast, flagOutage } from 'holdfast-client'
 import { model } from './model.js'
 
@@ -21,7 +21,7 @@ async function answer(task) {
     for await (const text of model(messages, task.signal)) draft.add(text)
     if (!draft.parts.join('').trim()) throw new Error('the model returned an empty answer')
   } catch (error) {
-    if (!task.signal.aborted) throw flagOutage(error) // After a stop, the half answer is kept.
+    if (!task.signal.aborted) throw flagOutage(error) // If the task was stopped, keep the partial answer.
   }
   const data = { text: draft.parts.join(''), stopped: task.signal.aborted }
   task.effects.sessions.append(task.session_id, [{ id: draft.id, type: 'answer', data }])
@@ -35,7 +35,7 @@ function askForApproval({ id, session_id, user_id, effects }, note) {
   effects.sessions.append(session_id, [{ type: 'answer', data: { text, approval: task.id } }])
 }
 
-// The wait holds no worker. After the signal or the timeout, the handler runs again and continues past it.
+// The wait occupies no worker. After the signal or the timeout, the handler runs again and continues past the wait.
 async function remember(task) {
   const { id, session_id, user_id, payload } = task
   const approved = (await task.waitFor('approval', { timeout_ms: 3 * 86_400_000 }))?.value === true
