@@ -1,4 +1,4 @@
-// The page. It writes through the server, and shows what it reads from the nodes.
+// The web page. It sends writes to the web server, and reads directly from the Holdfast nodes.
 import { Holdfast } from '/holdfast/index.js'
 import { html, render, useEffect, useMemo, useState } from '/preact/standalone.module.js'
 
@@ -6,7 +6,7 @@ let me, hf
 const notice = document.querySelector('[role=alert]')
 const chatId = () => location.hash.match(/^#([\w-]{1,128})$/)?.[1]
 
-// Whatever fails is shown until the next click.
+// Show any unhandled error until the next click.
 addEventListener('unhandledrejection', ({ reason }) => (notice.textContent = reason.message))
 addEventListener('click', () => (notice.textContent = ''))
 
@@ -39,7 +39,7 @@ function App() {
   const [cron, setCron] = useState('')
   const [, redraw] = useState()
 
-  // The view has the chat's events, drafts and tasks. It follows them on any node that is alive.
+  // The view keeps the chat's events, drafts and tasks up to date, and fails over between nodes.
   const view = useMemo(() => id && hf.sessions.view(id, { heartbeat_ms: 1000 }), [id])
   const snapshot = view?.snapshot() ?? { events: [], drafts: [], tasks: [] }
   useEffect(() => view?.subscribe(() => redraw({})), [view])
@@ -90,7 +90,7 @@ function Chat({ id, title, events, drafts, tasks, connected, error }) {
           <button onClick=${act('decide', { approval, approved: false })}>Decline</button>`
       }
     </article>`
-  const messages = useMemo(() => html`<div>${events.map(message)}</div>`, [events, tasks]) // Not for each draft frame.
+  const messages = useMemo(() => html`<div>${events.map(message)}</div>`, [events, tasks]) // Skips draft updates.
   const usual = task?.status === 'queued' ? 'Waiting for a worker…' : 'Thinking…'
   const progress = task?.error?.type === 'outage' ? 'The model is unavailable. Waiting for it to return…' : usual
   const empty = id
@@ -128,7 +128,7 @@ function Composer({ id, onStop }) {
     try {
       const chat = id ?? (await api('POST', 'chats', { text })).id
       await api('POST', `chats/${chat}/ask`, { text })
-      event.target.reset() // After an error, the text stays.
+      event.target.reset() // Not reached after an error, so the user keeps the text.
       if (!id) location.hash = chat
       document.querySelector('section').scrollTo(0, 0)
     } finally {
@@ -149,7 +149,7 @@ function Composer({ id, onStop }) {
 }
 
 me = await api('GET', 'me')
-// A JWT lasts five minutes. When a node refuses it, the client asks for the next.
+// A JWT expires after five minutes. When a node rejects it, the client calls this with refresh = true.
 const token = async ({ refresh }) => (refresh ? (me = await api('GET', 'me')) : me).token
 if (me) hf = new Holdfast({ endpoints: me.endpoints, namespace: me.namespace, token })
 render(html`<${me ? App : Login} />`, document.querySelector('#app'))
