@@ -44,7 +44,7 @@ def model_for(question: str, notes: list[str]) -> BaseChatModel:
 
 
 async def ask(model: BaseChatModel, messages: list[BaseMessage]) -> BaseMessage:
-    """The user sees an error's message, so the provider's details go only to the log."""
+    """Calls the model. Users see error messages, so the provider's details go only to the log."""
     try:
         async with asyncio.timeout(MODEL_TIMEOUT_S):
             return await model.ainvoke(messages)
@@ -79,8 +79,8 @@ graph = builder.compile(checkpointer=saver)
 
 
 async def run_graph(task: AsyncTask, chat: list[tuple[str, str]], draft: DraftWriter) -> str:
-    # The chat is the graph's thread. They differ by the new question, and after a stop or a
-    # regenerate also by the last answer. The input is that difference.
+    # The graph's thread mirrors the chat, but lacks the new question. After a stop or a regenerate,
+    # the last answer differs too. Pass only that difference as the input.
     config: RunnableConfig = {"configurable": {"thread_id": task.session_id}}
     checkpoint = await saver.aget(config)
     known = checkpoint["channel_values"].get("messages", []) if checkpoint else []
@@ -89,7 +89,7 @@ async def run_graph(task: AsyncTask, chat: list[tuple[str, str]], draft: DraftWr
         same += 1
     changes: Any = {"messages": [*(RemoveMessage(each.id) for each in known[same:]), *chat[same:]]}
 
-    # A further attempt of the task continues the run, and does not add the input again.
+    # A retry of the task continues the run, and does not add the input again.
     changes, config = await saver.aprepare(task, changes, config)
     async for message, _ in graph.astream(changes, config, stream_mode="messages"):
         if isinstance(message, AIMessageChunk) and message.text:
@@ -107,7 +107,7 @@ async def answer(task: AsyncTask) -> None:
     draft = task.draft()
     try:
         data = {"text": await run_graph(task, chat, draft), "stopped": False}
-    except asyncio.CancelledError:  # After a stop, the half answer is kept.
+    except asyncio.CancelledError:  # If the task was stopped, keep the partial answer.
         data = {"text": "".join(draft.parts), "stopped": True}
     task.effects.sessions.append(
         task.session_id, [{"id": draft.id, "type": "answer", "data": data}]
@@ -115,7 +115,7 @@ async def answer(task: AsyncTask) -> None:
 
 
 def ask_for_approval(task: AsyncTask, note: str) -> None:
-    """The JavaScript worker waits for the user's decision, and saves the note."""
+    """Creates a task for the JavaScript worker, which waits for approval and saves the note."""
     approval = f"{task.id}.remember"
     task.effects.tasks.create(
         "assistant",
