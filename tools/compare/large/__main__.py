@@ -1,4 +1,4 @@
-"""The rounds of `tools/bench-compare large`, which documents and checks the arguments."""
+"""Runs the rounds of `tools/bench-compare large`, which documents and checks the arguments."""
 
 import argparse
 import signal
@@ -15,7 +15,7 @@ from .programs import Failed
 from .table import Table, say
 from .volume import Volume, make_mounts_private
 
-SPARE_VOLUME_BYTES = 16 << 30  # For logs, and for what the turns add.
+SPARE_VOLUME_BYTES = 16 << 30  # Room for logs, and for the data that the chat turns add.
 SEPARATE_PARTS = "variants", "aging", "pull", "prepared"  # Each has its own state and table.
 
 COMPARISON_NOTES = """\
@@ -166,7 +166,7 @@ def finishing_figures(job: Job) -> dict[str, float]:
 
 
 def compare_prepared_builds(model: Model, options: argparse.Namespace) -> None:
-    """Both finish the same copy from the same archive, which the earlier build has written."""
+    """Both builds finish the same prepared restore, from an archive that the earlier one wrote."""
     table, earlier = Table(), Path(options.earlier)
     say("filling")
     node = Holdfast(model, options.size, earlier=earlier)
@@ -210,7 +210,7 @@ def parse_arguments() -> argparse.Namespace:
 
 def create_machines(options: argparse.Namespace, stack: ExitStack) -> list[Machine]:
     make_mounts_private()
-    options.work.chmod(0o711)  # For the user postgres.
+    options.work.chmod(0o711)  # Lets the user postgres reach its directory.
     machines = []
     for name in "first", "second", "third":
         group = stack.enter_context(closing(Group(name, options.memory[0])))

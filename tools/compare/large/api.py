@@ -17,7 +17,7 @@ class Busy(Failed):
 
 
 class Api:
-    """Any thread may use it, because each request has its own connection."""
+    """A node's API. Thread-safe, because each request has its own connection."""
 
     def __init__(self, data_directory: Path) -> None:
         self._path = str(data_directory / "api.sock")

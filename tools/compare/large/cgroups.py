@@ -30,13 +30,14 @@ class Disk:
 
 
 def _find_parent(name_1: str, name_2: str) -> tuple[Path, int]:
-    """The directory in which new groups have the controller with these names, and the version."""
+    """Returns the parent directory for new groups with this controller, and the cgroup version."""
     lines = [line.split(":", 2) for line in Path("/proc/self/cgroup").read_text().splitlines()]
     own = {controllers: path.lstrip("/") for _, controllers, path in lines}
     if name_1 in own:
         directory = TOP / name_1 / own[name_1]
-        return directory if directory.exists() else TOP / name_1, 1  # A container sees its own.
-    # In version 2, a group that has processes cannot pass a controller on. Its parent does.
+        # In a container, the root directory is the container's own group.
+        return directory if directory.exists() else TOP / name_1, 1
+    # In version 2, a group with processes cannot enable controllers for children. Try its parent.
     directory = TOP / own.get("", "")
     for candidate in (directory, directory.parent):
         control = candidate / "cgroup.subtree_control"
@@ -88,12 +89,12 @@ class Group:
                 (directory / file).write_text(f"{disk.device()} {value}")
 
     def wrapper(self) -> list[str]:
-        """What to put before a command line, so that its process runs in this group."""
+        """The command prefix that runs a program in this group."""
         enter = ["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"']
         return [word for directory in self._directories for word in (*enter, str(directory))]
 
     def anonymous_bytes(self) -> int:
-        """The memory of the group's processes that is not a cache of files."""
+        """The anonymous memory of the group's processes, which excludes the page cache."""
         lines = (self._directories[0] / "memory.stat").read_text().splitlines()
         stat = dict(line.split() for line in lines)
         return int(stat["anon" if "anon" in stat else "rss"])

@@ -1,4 +1,4 @@
-"""Quickly stores the sessions and events that the chat turns of holdfast-bench leave behind."""
+"""Quickly fills a node with sessions and events like those of holdfast-bench's chat turns."""
 
 import collections
 import random
@@ -16,7 +16,7 @@ QUESTION_BYTES = 200
 ANSWER_BYTES = 2048
 ACTIVE_SESSIONS = 20000
 
-# With so few, a fill writes a third less to disk, but its pages are less scattered.
+# With this few active sessions, a fill writes a third less to disk, but scatters its pages less.
 FEW_ACTIVE_SESSIONS = 2000
 
 # A batch appends two turns to each of its sessions, so a session gets ten turns on average.
@@ -41,11 +41,11 @@ def _session_id(number: int) -> str:
 
 
 class History:
-    """An endless sequence of batches, which depends only on the number of active sessions."""
+    """An endless, deterministic sequence of batches for a given number of active sessions."""
 
     def __init__(self, build: Path, n_active: int = ACTIVE_SESSIONS) -> None:
         self.text = run([build / "holdfast-bench", "--print-text"]).strip()
-        self.ids: list[str] = []  # Of the sessions so far, by number.
+        self.ids: list[str] = []  # The ids of the sessions created so far, by number.
         self._n_active = n_active
         self._random = random.Random(0)
 
@@ -54,7 +54,7 @@ class History:
         return self.text[start : start + size]
 
     def n_finished(self) -> int:
-        """Sessions with lower numbers get no more turns."""
+        """The number of finished sessions. Sessions numbered below it get no more turns."""
         return max(len(self.ids) - self._n_active, len(self.ids) // 2)
 
     def batch(self) -> Iterator[tuple[int, list[tuple[str, str]]]]:
@@ -69,7 +69,7 @@ class History:
 
 
 def _appends(history: History) -> list[str]:
-    """The next batch as operations. Formatting is several times faster than json.dumps()."""
+    """The next batch as JSON operations. f-strings are several times faster than json.dumps()."""
     operations = []
     for number, events in history.batch():
         session = history.ids[number]
@@ -115,7 +115,7 @@ def fill(api: Api, history: History, size_bytes: int) -> None:
 
 
 def _wait_until_purged(api: Api) -> None:
-    """Without clients, only maintenance adds entries to the log."""
+    """Waits until the log stops growing. Without clients, only maintenance adds entries."""
     previous = None
     while (index := api.get("/v1/cluster")["applied_index"]) != previous:
         previous = index

@@ -31,7 +31,7 @@ from .pull import Pull
 from .table import say
 from .turns import Round, steady_rounds
 
-REPLAYED_TURNS_PER_S = 2000  # While they are written.
+REPLAYED_TURNS_PER_S = 2000  # The rate at which the turns for a later replay are written.
 
 
 class Node:
@@ -53,7 +53,7 @@ class Node:
     def running(
         self, group: Group | None, *flags: str, stop: signal.Signals = signal.SIGINT
     ) -> contextlib.AbstractContextManager[None]:
-        """Without a group, the node runs as fast as it can."""
+        """Runs the node during the block. Without a group, it has no resource limits."""
         rate = self._model.transfer_rate if group else "2G"
         settings = [*self.identity, "--archive-local-space=0", f"--transfer-rate={rate}", *flags]
         command: Command = [self._build / "holdfastd", *settings]
@@ -84,7 +84,8 @@ class Holdfast:
         node = self._node
         with node.running(None, "--archive=none", f"--initial-cluster=n1={node.peer_address}"):
             fill(node.api, self.history, size_bytes)
-            self.n_sessions_before_aging = len(self.history.ids)  # As many are left after it.
+            # Aging keeps this number of sessions.
+            self.n_sessions_before_aging = len(self.history.ids)
             if is_aged:
                 say("aging")
                 age(node.api, self.history)
@@ -99,7 +100,7 @@ class Holdfast:
             self._n_events = node.api.get(f"{NAMESPACE}/stats")["events"]
 
     def run_by(self, earlier: Path) -> "Holdfast":
-        """The same data directory, with an earlier build that can open it."""
+        """Returns a copy that runs an earlier build on the same data directory."""
         other = copy.copy(self)
         other.title, other._build = "earlier", earlier
         other._node = Node(self._model, earlier, self.title, 1)
@@ -112,7 +113,7 @@ class Holdfast:
 
     @contextlib.contextmanager
     def cold_server(self) -> Iterator[None]:
-        """The node is ready, and has checked its archive."""
+        """Runs the node with an empty page cache. Yields once it has checked its archive."""
         evict(self._node.directory)
         with self._node.running(self._first):
             while not (archives := self._node.api.get("/v1/archives"))["items"]:
@@ -164,7 +165,7 @@ class Holdfast:
         return job
 
     def prepare_and_continue(self, n_turns: int) -> int:
-        """Prepare a restore, and then archive about so many turns. Returns their number."""
+        """Prepare a restore, then archive about `n_turns` turns. Return the actual number."""
         node, program = self._node, self._build / "holdfast"
         run([program, "restore", self._url, f"--data-dir={self._prepared}", "--prepare"])
         fulls = set(node.directory.glob("archive/*/*/full/*"))
@@ -179,7 +180,7 @@ class Holdfast:
             revision = node.api.get("/v1/cluster")["revision"]
             while node.api.get("/v1/archives")["repositories"][0]["revision"] < revision:
                 time.sleep(0.2)
-        # The node may have made another, because a restore would take long.
+        # Delete any newer full backup, which the node may have made to shorten a restore.
         for directory in set(node.directory.glob("archive/*/*/full/*")) - fulls:
             shutil.rmtree(directory)
         return int(json.loads(report)["latency_ms"]["count"])
@@ -210,7 +211,7 @@ class Holdfast:
         return latencies_ms
 
     def reads(self) -> tuple[Load, Load]:
-        """Reads of random histories, and meanwhile of one cached row."""
+        """Measures reads of random histories, and concurrent reads of one cached item."""
         pace = [f"--connections={CACHED_CLIENTS}", f"--rate={CACHED_READS_PER_S}"]
         with self.cold_server(), ThreadPoolExecutor(COLD_CLIENTS) as pool:
             self._node.api.request("GET", f"{NAMESPACE}/items?values=true")
@@ -222,7 +223,7 @@ class Holdfast:
 
     @contextlib.contextmanager
     def _discarding_changes(self) -> Iterator[None]:
-        """After the block, there is only the first node, with the data that it had before."""
+        """After the block, restores the first node's data, and deletes the other nodes' data."""
         kept = self._node.directory.with_suffix(".kept")
         with self._model.unlimited():
             run(["cp", "-a", self._node.directory, kept])
@@ -253,7 +254,8 @@ class Holdfast:
         with self._discarding_changes(), contextlib.ExitStack() as stack:
             if is_cluster:
                 self._add_voters()
-            # No node is ready without a majority, and each ends with the thread that started it.
+            # Start the nodes in parallel, because none is ready without a majority. The pool must
+            # outlive them, because --pdeathsig kills a node when the starting thread exits.
             pool = stack.enter_context(ThreadPoolExecutor(len(nodes)))
             servers = []
             for node, machine in zip(nodes, machines, strict=True):
@@ -264,7 +266,8 @@ class Holdfast:
 
     @contextlib.contextmanager
     def steady_turns(self) -> Iterator[list[Turn]]:
-        output = self._model.machines[0].volume.path.with_name("turns.log")  # Not on a volume.
+        # Not on a throttled volume.
+        output = self._model.machines[0].volume.path.with_name("turns.log")
         command: Command = [
             self._model.build / "holdfast-bench",
             f"--endpoint={self._node.address}",
@@ -278,7 +281,7 @@ class Holdfast:
         with printing(command, output, signal.SIGTERM) as check:
             yield turns
             end_s = time.time()
-            # Each client has at most one turn open, so by then all earlier ones have ended.
+            # Wait for all turns due before end_s. Each client has at most one turn in flight.
             while sum(turn.due_s > end_s for turn in turns) < 2 * TURN_CLIENTS:
                 time.sleep(0.5)
                 check()
@@ -290,7 +293,7 @@ class Holdfast:
         save: Command = [self._build / "holdfast", "-e", self._node.address, "snapshot", "save"]
         backup = Pull([*save, "--max-age=36h", file])
         if "--max-age" not in run([*save, "--help"]):
-            # The recipe in the manual of 0.7.0.
+            # Older builds lack the flag, so use the recipe from the manual of 0.7.0.
             script = """id=$(curl -sSf "$0" | jq -r '.items | max_by(.revision).id') &&
                 curl -sSf -o "$1" "$0/$id/content" && "$2" snapshot verify "$1" && sync "$1" """
             url = f"http://{self._node.address}/v1/archives"

@@ -15,7 +15,7 @@ COLD_CLIENTS = 16
 CACHED_CLIENTS = 4
 CACHED_READS_PER_S = 40
 TURN_CLIENTS = 64
-STEADY_TURNS_PER_S = 60  # Beside a pull.
+STEADY_TURNS_PER_S = 60  # The background load during a backup download (pull.py).
 
 
 @dataclasses.dataclass(frozen=True)
@@ -30,12 +30,12 @@ class Model:
     ports: list[int]  # Two for each machine.
     rounds: int
     seconds: int  # The duration of each load.
-    warmup_s: int  # Before the rounds of chat turns.
+    warmup_s: int  # The duration of the warm-up before the rounds of chat turns.
     transfer_rate: str
     memory_bytes: int
     iops: int
     bytes_per_s: int
-    # The server has the first. A restored server or a new member has the second.
+    # The server runs on the first machine. A restored server or a new member runs on the second.
     machines: list[Machine]
 
     def limit_volumes(self) -> None:
@@ -44,7 +44,7 @@ class Model:
 
     @contextlib.contextmanager
     def unlimited(self) -> Iterator[None]:
-        """For preparations. What they write is on the volumes before the limits return."""
+        """Lifts the disk limits for setup work, and syncs its writes before restoring them."""
         for machine in self.machines:
             machine.volume.limit(0, 0)
         yield
@@ -53,7 +53,7 @@ class Model:
 
     @contextlib.contextmanager
     def with_memory(self, memory_bytes: int) -> Iterator["Model"]:
-        """The same volumes, on machines with so much memory."""
+        """Yields a model with the same volumes, but with this memory limit on each machine."""
         with contextlib.ExitStack() as stack:
             machines = []
             for machine in self.machines:
@@ -69,7 +69,7 @@ class Job:
 
     seconds: float = 0
     peak_anonymous_bytes: int = 0
-    # Only of a restore:
+    # These fields are set only for a restore.
     start_seconds: float = 0
     reads: int = 0
     writes: int = 0
@@ -101,7 +101,7 @@ class Load:
 
 @contextlib.contextmanager
 def measured(group: Group) -> Iterator[Job]:
-    """The job is complete after the block."""
+    """Measures the block's duration and peak memory. The Job is filled in when the block exits."""
     job, ended = Job(), threading.Event()
 
     def watch() -> None:

@@ -30,8 +30,9 @@ from .table import say
 from .turns import Round, steady_rounds
 
 TURNS = Path(__file__).resolve().parent.parent / "turns"
-CONNECTING_S = 30  # The time of pgbench includes connecting, which can take all of a shorter load.
-CATCHING_UP_S = 3  # For turns that are late. Omitting any would favor PostgreSQL.
+# pgbench counts connecting in its duration, so a shorter load may complete nothing.
+CONNECTING_S = 30
+CATCHING_UP_S = 3  # Time for late turns to finish. Omitting any would favor PostgreSQL.
 TEXTS = 1024
 READ_CACHED = "SELECT left(words, 256) FROM texts WHERE number = 1"
 READ_HISTORY = r"""\set s random(0, :sessions - 1)
@@ -64,7 +65,7 @@ class Postgres:
         self._home = model.machines[0].volume.path / "postgres"
         self._first, self._second = (machine.group for machine in model.machines[:2])
         self._backup = self._home / "backup"
-        self._logs = self._home.parent.with_name("pgbench")  # Not on a volume.
+        self._logs = self._home.parent.with_name("pgbench")  # Not on a throttled volume.
         self._logs.mkdir(exist_ok=True)
         shutil.chown(self._logs, "postgres")
         self._server = server = PostgresServer(self._home / "primary", model.ports[0])
@@ -148,7 +149,7 @@ class Postgres:
         return job
 
     def restore(self) -> Job:
-        """The server syncs the copied files before its recovery."""
+        """Copies the backup and starts a server, which syncs the files before its recovery."""
         group = self._second
         evict(self._backup)
         with contextlib.ExitStack() as stack, measured(group) as job:
@@ -184,12 +185,13 @@ class Postgres:
             expiry = pool.submit(self._load, "expire", (TURNS / "expire.sql").read_text(), seconds)
             load = self._load("turn", script, seconds, *self._turn_flags())
             expiry.result()
-        self._n_sessions += load.count // 10  # See turn.sql. Counting them would read them all.
+        # Every tenth turn creates a session (see turn.sql). A COUNT would read all sessions.
+        self._n_sessions += load.count // 10
         return load
 
     @contextlib.contextmanager
     def steady_turns(self) -> Iterator[list[Turn]]:
-        """SIGALRM ends the time of pgbench. It writes its log only then."""
+        """Runs pgbench during the block. SIGALRM ends it normally, so that it writes its log."""
         flags = {"turn": [*self._turn_flags(), f"--rate={STEADY_TURNS_PER_S}"], "expire": []}
         turns: list[Turn] = []
         with contextlib.ExitStack() as stack:

@@ -34,7 +34,7 @@ def run(command: Command, group: Group | None = None) -> str:
 
 @contextlib.contextmanager
 def printing(command: Command, output: Path, stop: signal.Signals) -> Iterator[Callable[[], None]]:
-    """Run a program during the block. The function raises Failed if it has exited."""
+    """Run a program during the block. Yields a function that raises Failed if it has exited."""
     with output.open("w") as file:
         process = subprocess.Popen(command_line(command), stdout=file, stderr=file, cwd="/")
 

@@ -1,4 +1,4 @@
-"""A backup job pulls a copy of the state to the second machine, while clients chat."""
+"""Measures a "pull": a backup job downloads the state to the second machine during chat turns."""
 
 import contextlib
 import dataclasses
@@ -20,7 +20,7 @@ LOOK_S = 0.05
 
 @dataclasses.dataclass(frozen=True)
 class Pull:
-    command: Command  # It writes into the directory for pulls.
+    command: Command  # Downloads the copy into the directory passed to Server.pulls().
     is_written_first: bool = False  # The server writes a file before it sends the first byte.
 
 
@@ -30,7 +30,7 @@ class Server(Protocol):
     def cold_server(self) -> contextlib.AbstractContextManager[None]: ...
 
     def steady_turns(self) -> contextlib.AbstractContextManager[list[Turn]]:
-        """After the block, the list has at least the turns that were due until its end."""
+        """Runs a steady load. After the block, the list has every turn that was due in it."""
 
     def pulls(self, directory: Path) -> dict[str, Pull]: ...
 
@@ -83,7 +83,7 @@ def _watch(directory: Path, is_running: Callable[[], bool], volume: Volume) -> C
 def _directory_for_pulls(model: Model) -> Iterator[Path]:
     directory = model.machines[1].volume.path / "pulls"
     directory.mkdir()
-    directory.chmod(0o777)  # For the user postgres.
+    directory.chmod(0o777)  # Lets the user postgres write there.
     yield directory
     with model.unlimited():
         shutil.rmtree(directory)
@@ -102,7 +102,7 @@ def _run(model: Model, server: Server, name: str) -> Course:
 
 
 def _latency(turns: list[Turn], title: str, start_s: float, end_s: float) -> dict[str, float]:
-    """Of the turns that were due in this time, however late they ended."""
+    """The latency of the turns that were due in this period, however late they ended."""
     latencies_ms = [turn.latency_ms for turn in turns if start_s <= turn.due_s <= end_s]
     if not latencies_ms:
         return {}
@@ -135,7 +135,7 @@ def beside_turns(model: Model, server: Server, name: str, pull: Pull) -> dict[st
 
 
 def alone(model: Model, server: Server, name: str) -> dict[str, float]:
-    """The work of the server's disk, relative to reading the file once."""
+    """Measures the server's disk work for a pull without load, relative to one read of the file."""
     with server.cold_server():
         course = _run(model, server, name)
     before, after = course.start.disk, course.end.disk
@@ -152,7 +152,7 @@ def alone(model: Model, server: Server, name: str) -> dict[str, float]:
 
 
 def measure(model: Model, server: Server) -> Iterator[dict[str, float]]:
-    """One round."""
+    """Runs one round, and yields the figures of each measurement."""
     yield without_pull(model, server)
     for name, pull in server.pulls(Path()).items():
         yield beside_turns(model, server, name, pull)

@@ -27,7 +27,7 @@ def _ratio(first: list[float] | None, second: list[float] | None) -> str:
 
 
 class Table:
-    """After the columns come the ratios of the first to each other one."""
+    """A table of figures, followed by the ratios of the first column to each other column."""
 
     def __init__(self) -> None:
         self._rows: dict[str, dict[str, list[float]]] = {}

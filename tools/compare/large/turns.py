@@ -10,7 +10,7 @@ from .model import TURN_CLIENTS, Load, Machine, Model, measured
 
 @dataclasses.dataclass(frozen=True)
 class Round:
-    """Requests are per turn, and the mean of the machines."""
+    """The figures of one round. Disk figures are per turn, averaged over the machines."""
 
     per_s: float
     p99_ms: float
@@ -33,7 +33,7 @@ class Round:
 def steady_rounds(
     model: Model, machines: Sequence[Machine], load: Callable[[int], Load]
 ) -> Iterator[Round]:
-    """`load` runs turns for so many seconds.
+    """Yields the figures of each round. `load(seconds)` runs chat turns for that long.
 
     Each round begins where the last one ended, so the time and the requests between two loads are
     counted too.

@@ -80,11 +80,11 @@ class Volume:
             run(["losetup", "--detach", device])  # Takes effect when the device is unmounted.
 
     def limit(self, iops: int, bytes_per_s: int) -> None:
-        """0 is no limit."""
+        """Sets the volume's limits. 0 means unlimited."""
         os.setxattr(self._file, "user.limits", f"{iops} {bytes_per_s}".encode())
 
     def requests(self) -> Requests:
-        """So far, as the device has counted them."""
+        """The block device's cumulative I/O counters."""
         stat = [int(field) for field in (self._block / "stat").read_text().split()]
         return Requests(
             reads=stat[0],
