@@ -1,4 +1,4 @@
-"""The rounds of `tools/bench-compare regions`, which documents and checks the arguments."""
+"""Runs the rounds of `tools/bench-compare regions`, which documents and checks the arguments."""
 
 import argparse
 import itertools

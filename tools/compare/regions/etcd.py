@@ -32,7 +32,7 @@ class Etcd(System):
             f"--initial-advertise-peer-urls={_peer_url(node)}",
             "--initial-cluster=" + ",".join(f"n{other}={_peer_url(other)}" for other in members),
             f"--initial-cluster-state={state}",
-            "--strict-reconfig-check=false",  # Otherwise it adds no member in its first 5 s.
+            "--strict-reconfig-check=false",  # Otherwise etcd refuses new members in its first 5 s.
         ]
         self._launch(node, ["etcd", *flags])
 
@@ -45,7 +45,7 @@ class Etcd(System):
     def start_standby(self) -> None:
         learner = {"peerURLs": [_peer_url(STANDBY)], "isLearner": True}
         request(VOTERS[0], "POST", "/v3/cluster/member/add", learner)
-        for node in VOTERS:  # The learner exits if it asks a voter that does not know it yet.
+        for node in VOTERS:  # The learner exits if it contacts a voter that does not know it yet.
             self.wait_for_write(node)
         self._start(STANDBY, [*VOTERS, STANDBY], "existing")
 

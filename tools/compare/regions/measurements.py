@@ -24,7 +24,7 @@ Rows = Iterator[tuple[str, float]]
 
 
 def measure(system: System, node: int, load: Load) -> Result:
-    """A slow disk can delay all requests beyond a short load, whose figures are then 0."""
+    """Runs the load. If a slow disk lets no request finish, repeats it for twice as long."""
     while True:
         result = system.load(node, load)
         if result.per_s > 0 and result.p50_ms > 0:
@@ -37,7 +37,7 @@ def measure(system: System, node: int, load: Load) -> Result:
 
 
 def _ms_until_write(system: System, node: int) -> float:
-    """Attempts overlap, so the result does not depend on a client's timeout."""
+    """The time until a write succeeds. Attempts overlap, so client timeouts do not matter."""
     began_s = time.monotonic()
     acknowledged = threading.Event()
     errors = []
@@ -86,7 +86,8 @@ class Measurements:
         yield f"writes/s, {MANY_CLIENTS} clients", small.per_s
 
         self._system.sites.connect(Line(self._line.round_trip_ms, mbit_per_s=MBIT_PER_S))
-        warmup_s += 20 * self._round_trip_s  # TCP overruns the line once, and recovers slowly.
+        # TCP overshoots the bandwidth limit once, and recovers slowly.
+        warmup_s += 20 * self._round_trip_s
         bulk = measure(
             self._system, leader, Load("put", BULK_CLIENTS, warmup_s, seconds, BULK_BYTES)
         )
@@ -104,7 +105,7 @@ class Measurements:
         self._system.sites.connect(CUT, [leader])
         pause_ms = _ms_until_write(self._system, follower)
         self._system.sites.connect(self._line)
-        self._system.roles()  # The former leader has stepped down.
+        self._system.roles()  # Wait until the former leader has stepped down.
         return pause_ms
 
     def _kill_leader(self) -> float:
@@ -119,7 +120,8 @@ class Measurements:
         yield "write at the leader, round trips", self._latency(leader, "put", 1)
         yield "the same with 64 clients", self._latency(leader, "put", 64)
         yield "write at a follower, round trips", self._latency(follower, "put", 1)
-        cut_off_ms = self._cut_off_leader()  # Early, so that all reconnect before the next failure.
+        # Do this early, so that all nodes have reconnected before the next failure.
+        cut_off_ms = self._cut_off_leader()
         yield from self._throughput(self._settled_roles()[0])
         yield "failover, leader cut off, ms", cut_off_ms
         yield "failover, leader killed, ms", self._kill_leader()
@@ -131,7 +133,7 @@ class Measurements:
         system.start_voters()
         system.start_standby()
         leader, _ = system.roles()
-        _lag_ms(system, leader)  # The standby has joined.
+        _lag_ms(system, leader)  # Wait until the standby has joined.
         if system.has_standby_reads:
             yield "read at a standby, round trips", self._latency(STANDBY, "get", 1)
         with ThreadPoolExecutor() as pool:

@@ -26,7 +26,7 @@ class Unavailable(Exception):
 
 @dataclasses.dataclass(frozen=True)
 class Line:
-    """What connects two sites. Jitter, bandwidth and loss apply to each direction."""
+    """The link between two sites. Jitter, bandwidth and loss apply to each direction."""
 
     round_trip_ms: float
     jitter_ms: float = 0
@@ -52,7 +52,7 @@ def _ip(wrapper: list[str], *commands: str) -> None:
 
 
 class Sites:
-    """Sites are numbered from 1, and start without delay."""
+    """A set of sites. They are numbered from 1, and are initially connected without delay."""
 
     def __init__(self, build: Path, count: int) -> None:
         if not (shutil.which("ip") and shutil.which("nsenter") and Path("/dev/net/tun").exists()):

@@ -1,4 +1,4 @@
-"""What the measurements need from a cluster. Each node has the number of its site."""
+"""The interface of a cluster under measurement. Node N runs at site N."""
 
 import abc
 import contextlib
@@ -18,7 +18,7 @@ from .sites import Sites, address
 
 VOTERS = (1, 2, 3)
 STANDBY = 4
-API_PORT = 7080  # Both are free, because each site is a new network namespace.
+API_PORT = 7080  # Both ports are free, because each site is a new network namespace.
 PEER_PORT = 7081
 PATIENCE_S = 30
 
@@ -54,7 +54,7 @@ def request(node: int, method: str, target: str, body: object = None) -> Any:
 
 
 def wait_until(what: str, condition: Callable[[], object], interval_s: float = 0.02) -> None:
-    """A condition that raises Failed is tried again, like one that is false."""
+    """Polls `condition` until it is true. If it raises Failed, that counts as false."""
     deadline = time.monotonic() + PATIENCE_S
     cause = ""
     while time.monotonic() < deadline:
@@ -69,7 +69,7 @@ def wait_until(what: str, condition: Callable[[], object], interval_s: float = 0
 
 class System(abc.ABC):
     title: str
-    has_standby_reads: bool  # Linearizable ones.
+    has_standby_reads: bool  # Whether a standby serves linearizable reads.
 
     def __init__(self, sites: Sites, build: Path, work: Path) -> None:
         self.sites = sites
@@ -89,11 +89,11 @@ class System(abc.ABC):
 
     @abc.abstractmethod
     def start_voters(self) -> None:
-        """Return when they serve requests."""
+        """Start the voters, and return when they serve requests."""
 
     @abc.abstractmethod
     def start_standby(self) -> None:
-        """It may still be joining when this returns."""
+        """Start the standby. It may still be joining when this returns."""
 
     @abc.abstractmethod
     def leads(self, node: int) -> bool: ...
@@ -104,14 +104,14 @@ class System(abc.ABC):
 
     @abc.abstractmethod
     def read_mark(self, node: int) -> int:
-        """That number in the node's local state."""
+        """Read the number of write_mark() from the node's local state."""
 
     @abc.abstractmethod
     def load(self, node: int, load: Load) -> Result:
         """Run the load generator at the node's site."""
 
     def roles(self) -> tuple[int, int]:
-        """The leader and a follower."""
+        """Wait until exactly one node leads, and return the leader and a follower."""
         leaders: list[int] = []
 
         def has_one_leader() -> bool:
