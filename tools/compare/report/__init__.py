@@ -1,5 +1,5 @@
 """`tools/bench-compare all`: measures the figures of the manual, and writes them into its pages.
 
-`parts` runs the benchmarks and keeps what they print, `output` reads that, `tables` chooses the
+`parts` runs the benchmarks and saves their output, `output` parses it, `tables` chooses the
 figures, and `pages` puts them between the markers of the pages.
 """

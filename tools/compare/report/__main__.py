@@ -1,4 +1,4 @@
-"""Measures the parts that are named or missing, and writes the pages when none is missing."""
+"""Measures the named parts, or else the missing ones. Writes the pages once no part is missing."""
 
 import argparse
 import fcntl
@@ -25,7 +25,7 @@ def parse_arguments() -> argparse.Namespace:
 
 
 def lock(directory: Path) -> None:
-    """Until this process ends."""
+    """Locks the directory until this process exits."""
     try:
         fcntl.flock(os.open(directory, os.O_RDONLY), fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:

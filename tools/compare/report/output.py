@@ -9,7 +9,7 @@ _FIGURE = re.compile(rf"({_NUMBER})(?: \(({_NUMBER}) to ({_NUMBER})\))?")
 
 
 def figure(numbers: list[float], places: int = 0) -> str:
-    """A median, and perhaps its range. Numbers from 10 000 have their digits grouped."""
+    """Formats a median and its optional range. Digits are grouped from 10 000 up."""
     median, *ends = (
         f"{number:{',' * (round(number, places) >= 10_000)}.{places}f}".replace(",", " ")
         for number in numbers
@@ -22,10 +22,10 @@ def _cells(line: str) -> list[str]:
 
 
 class Output:
-    """Tables and rows are selected by how they begin, and columns by their whole title.
+    """A benchmark's output. Tables and rows are selected by prefix, and columns by exact title.
 
     Anything that is missing or ambiguous is an error, so that a change to a benchmark cannot put
-    another figure into the manual.
+    the wrong figure into the manual.
     """
 
     def __init__(self, part: str, text: str) -> None:

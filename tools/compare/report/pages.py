@@ -1,4 +1,4 @@
-"""Writes the measured blocks of the manual. Each stands between its marker and an end marker."""
+"""Writes the measured tables into the manual, between <!--measured:NAME--> and <!--end-->."""
 
 import re
 from pathlib import Path
@@ -12,7 +12,7 @@ _BLOCK = re.compile(r"(<!--measured:(\w+)-->)(?:(?!<!--).)*(<!--end-->)", re.DOT
 
 
 def write(top: Path, blocks: dict[str, str]) -> None:
-    """No page changes unless each block has exactly one place."""
+    """Changes no page unless the blocks and the markers match one to one."""
     texts = {top / page: (top / page).read_text(encoding="utf-8") for page in PAGES}
     places = [found[2] for text in texts.values() for found in _BLOCK.finditer(text)]
     for name in sorted({*blocks, *places}):

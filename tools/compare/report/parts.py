@@ -1,4 +1,4 @@
-"""Runs the benchmarks, and keeps the output of those that finish on one machine and commit."""
+"""Runs the benchmarks, and saves their output. All results must be from one machine and commit."""
 
 import json
 import os
@@ -42,7 +42,7 @@ def _changes_since(top: Path, commit: str) -> list[str]:
 
 
 def built_commit(top: Path, build: Path) -> str:
-    """The clients run from the source, so the build must match it."""
+    """Returns the build's commit. It must match the source tree, from which the clients run."""
     found = re.search(r"\+([0-9a-f]+)(\.dirty)?", run([build / "holdfastd", "--version"]))
     if not found or found[2] or _changes_since(top, found[1]):
         raise Failed(
@@ -69,7 +69,7 @@ def replace(file: Path, text: str) -> None:
 
 
 class Results:
-    """The directory has a file for each finished part: its command, and then its output."""
+    """The saved results: a file for each finished part, with its command and then its output."""
 
     def __init__(self, top: Path, directory: Path, machine: str, commit: str) -> None:
         self._top, self._directory = top, directory
@@ -88,7 +88,7 @@ class Results:
             )
 
     def output(self, part: str) -> str:
-        """Empty if the part has not finished with its current command."""
+        """The part's saved output, or "" if it has not finished with its current command."""
         file = self._directory / f"{part}.md"
         text = file.read_text(encoding="utf-8") if file.exists() else ""
         command, _, output = text.partition("\n")
@@ -110,7 +110,8 @@ class Results:
                 output, _ = benchmark.communicate()
             except KeyboardInterrupt:
                 os.killpg(benchmark.pid, signal.SIGTERM)
-                benchmark.communicate()  # It stops its servers and removes their data.
+                # Wait while the benchmark stops its servers and removes their data.
+                benchmark.communicate()
                 raise
         if benchmark.returncode == 0:
             replace(self._directory / f"{part}.md", f"{PARTS[part]}\n{output}")

@@ -1,4 +1,4 @@
-"""The tables of the manual. Each function yields the header and the rows of the one it names."""
+"""The tables of the manual. Each function yields the header and rows for the marker of its name."""
 
 import statistics
 from collections.abc import Callable, Iterator, Sequence
