@@ -1,6 +1,7 @@
-/* One direction between two sites: its delay, bandwidth and loss, and the data in transit.
+/* A "line" is one direction of the emulated link between two sites: its delay, bandwidth and loss,
+ * and the data in transit.
  *
- * Data in one queue is never reordered, whatever the jitter. One thread. */
+ * Data in one queue is never reordered, whatever the jitter. Not thread-safe. */
 #ifndef HOLDFAST_TOOLS_WAN_LINE_H
 #define HOLDFAST_TOOLS_WAN_LINE_H
 
@@ -15,7 +16,7 @@
 struct line {
     double delay_ms;
     double jitter_ms;  /* A random time up to this is added to the delay. */
-    double mbit_per_s; /* 0: unlimited. */
+    double mbit_per_s; /* 0 means unlimited. */
     double loss_percent;
     uint64_t carried_bytes;
     uint64_t lost_packets;
@@ -37,10 +38,10 @@ uint64_t line_room_ns(const struct line *line);
 /* Append a copy of @data to @pieces, with the time at which it arrives. */
 void line_send(struct line *line, struct queue *pieces, struct slice data, uint64_t now_ns);
 
-/* Whether @time_ns has come. If not, *@wake_ns is lowered to it. */
+/* True if @time_ns has been reached. Otherwise, lowers *@wake_ns to at most @time_ns. */
 bool line_is_due(uint64_t time_ns, uint64_t now_ns, uint64_t *wake_ns);
 
-/* The first of @pieces if it is due, or NULL. */
+/* The first of @pieces if it is due, otherwise NULL. Updates *@wake_ns like line_is_due(). */
 const struct line_piece *line_arrived(const struct queue *pieces, uint64_t now_ns,
                                       uint64_t *wake_ns);
 

@@ -113,7 +113,7 @@ static enum status execute(struct network *network, const char *command, uint64_
     return STATUS_OK;
 }
 
-/* Returns false at the end of the input or the output. */
+/* Execute one command. Returns false if standard input has ended, or the response fails. */
 static bool serve_command(struct network *network)
 {
     char command[512];

@@ -7,7 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define WINDOW_BYTES (8u << 20) /* In transit in one direction of a connection. */
+#define WINDOW_BYTES (8u << 20) /* Bytes in transit per connection and direction. */
 
 static struct sockaddr_in loopback(uint16_t port)
 {
@@ -23,7 +23,7 @@ static bool enable(int fd, int level, int option)
 static void close_socket(int fd)
 {
     if (fd >= 0) {
-        (void)close(fd); /* The peer sees any failure. */
+        (void)close(fd); /* Only the peer could act on a failure. */
     }
 }
 
@@ -53,7 +53,7 @@ enum status proxy_add(struct proxy *proxy, const struct proxy_route *route, stru
 
 /* --- Delivering --- */
 
-/* Returns false if the socket @fd is full. */
+/* Send the due pieces of @end to the socket @fd. Returns false if its send buffer is full. */
 static bool forward(struct proxy_end *end, int fd, uint64_t now_ns, uint64_t *wake_ns)
 {
     const struct line_piece *piece;

@@ -10,8 +10,8 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#define HEADER_BYTES 20 /* Of IPv4; it ends with the destination. */
-#define BURST        64 /* Packets from one device before the others are served. */
+#define HEADER_BYTES 20 /* The IPv4 header, which ends with the destination address. */
+#define BURST        64 /* Packets read from one device before serving the next. */
 
 void router_init(struct router *router, struct line lines[LINE_SITES][LINE_SITES])
 {
@@ -59,7 +59,8 @@ enum status router_add(struct router *router, unsigned site, const char *path, s
     int own = open(own_path, O_RDONLY);
     enum status status;
 
-    if (own < 0 || setns(own, CLONE_NEWNET) != 0) { /* Make sure that there is a way back. */
+    /* Check first that returning to our own namespace is permitted. */
+    if (own < 0 || setns(own, CLONE_NEWNET) != 0) {
         return fail(own, "enter the namespace", own_path, error);
     }
     status = create_device(path, &router->devices[site], error);
@@ -79,7 +80,7 @@ void router_deliver(struct router *router, struct pollfd polled[LINE_SITES], uin
             const struct line_piece *packet;
 
             while ((packet = line_arrived(packets, now_ns, wake_ns)) != NULL) {
-                /* Loss is decided on arrival, so a cut also destroys what is in transit. */
+                /* Loss is decided on arrival, so cutting a line also drops packets in transit. */
                 if (100 * drand48() < line->loss_percent ||
                     write(router->devices[to], packet->data, packet->size) < 0) {
                     line->lost_packets++;

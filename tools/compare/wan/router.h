@@ -1,5 +1,6 @@
 /* Carries IPv4 packets between TUN devices in network namespaces, so TCP behaves as it does over a
- * real distance. The last byte of a packet's destination is its site. Requires root. One thread. */
+ * real distance. The last byte of a packet's destination address is its site. Requires root. Not
+ * thread-safe. */
 #ifndef HOLDFAST_TOOLS_WAN_ROUTER_H
 #define HOLDFAST_TOOLS_WAN_ROUTER_H
 
@@ -11,18 +12,18 @@
 struct router {
     /* Private. */
     struct line (*lines)[LINE_SITES];
-    int devices[LINE_SITES]; /* -1: none. */
+    int devices[LINE_SITES]; /* Each site's TUN descriptor, or -1 if it has none. */
     struct queue packets[LINE_SITES][LINE_SITES];
 };
 
 /* Borrows @lines, which are indexed by source and destination. */
 void router_init(struct router *router, struct line lines[LINE_SITES][LINE_SITES]);
 
-/* Create the device "wan" in the network namespace at @path. STATUS_IO. */
+/* Create the device "wan" for @site in the network namespace at @path. Fails with STATUS_IO. */
 MUST_USE enum status router_add(struct router *router, unsigned site, const char *path,
                                 struct error *error);
 
-/* Deliver the packets that are due, lower *@wake_ns to the time of the next, and fill @polled. */
+/* Deliver the packets that are due, lower *@wake_ns to the next due time, and fill @polled. */
 void router_deliver(struct router *router, struct pollfd polled[LINE_SITES], uint64_t now_ns,
                     uint64_t *wake_ns);
 
