@@ -7,7 +7,7 @@ median() { sort -g | awk '{v[NR] = $1} END {print NR == 0 ? "" : NR % 2 ? v[(NR 
 p90() { sort -g | awk '{v[NR] = $1} END {print v[int((9 * NR + 9) / 10)]}'; }
 worst() { sort -g | tail -n 1; }
 
-# Field $1 of what each holdfast-bench --failover wrote to the files $2...
+# Print field $1 of the summary that holdfast-bench --failover wrote to each of the files $2...
 summaries() {
     local field=$1
     shift
@@ -23,12 +23,12 @@ describe_machine() {
         "$("$build/holdfast" --version)$(! $with_etcd || printf ', etcd %s' "$(etcd --version | sed -n 's/^etcd Version: //p')")."
 }
 
-# Field $2 of the median of file $1.
+# figure FILE FIELD: print the median of that column, or nothing if the file is missing or empty.
 figure() { [ ! -s "$1" ] || awk "{print \$$2}" "$1" | median; }
 
 ratio() { awk "BEGIN {printf \"%.${3:-1}f\", $1 / $2}"; }
 
-# Of field $2 in file $1, with $3 decimal places or none.
+# median_and_range FILE FIELD [DECIMALS]: print "MEDIAN (MIN to MAX)" for that column.
 median_and_range() {
     awk "{print \$$2}" "$1" | sort -g | awk -v median="$(figure "$1" "$2")" -v f="%.${3:-0}f" 'NR == 1 {least = $1} {most = $1}
         END {printf f " (" f " to " f ")", median, least, most}'

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# For tools/bench-compare: loads of one kind of request, and what they cost.
+# For tools/bench-compare: run a load of one kind of request, and measure its cost.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
-# Name, workload for Holdfast, for etcd and the floor (-: none), clients.
+# Each case is: name, Holdfast's workload, the workload of etcd and bench-floor ("-" to skip them), clients.
 cases=(
     'put, 1 client|put|put|1'
     'put, 64 clients|put|put|64'
@@ -12,15 +12,15 @@ cases=(
     'stale get, 64 clients|stale-get|stale-get|64'
 )
 
-# The disk of the data has written so many sectors of 512 bytes, for anybody; 0 if it is no block device.
+# Print the 512-byte sectors that all processes have written to the data's disk, or 0 if it is not a block device.
 sectors_written() {
     local file
     file=/sys/dev/block/$(stat -c %Hd:%Ld "$work")/stat
     if [ -r "$file" ]; then awk '{print $7}' "$file"; else echo 0; fi
 }
 
-# What the three nodes have used, and the load generators that have ended:
-# "MICROSECONDS CONTEXT_SWITCHES MICROSECONDS_IN_THE_KERNEL MICROSECONDS_OF_GENERATORS BYTES_TO_THE_DISK".
+# Print cumulative resource counters: the three nodes' CPU time (us), context switches and kernel CPU time (us), the CPU
+# time of the load generators that have exited (us), and the bytes written to the disk.
 effort() {
     local pid ticks=0 kernel=0 switches=0 tick_us
     local -a stat
@@ -29,7 +29,7 @@ effort() {
         read -ra stat <"/proc/$pid/stat"
         ticks=$((ticks + stat[13] + stat[14]))
         kernel=$((kernel + stat[14]))
-        # A thread may end before it is read.
+        # A thread may exit before its status file is read.
         switches=$((switches + $({ grep -hs ctxt_switches "/proc/$pid/task/"*/status || true; } | awk '{n += $2} END {print n}')))
     done
     read -ra stat <"/proc/$$/stat"
@@ -38,7 +38,7 @@ effort() {
 
 figures='"rate_per_s":([0-9.eE+]*).*"latency_ms":\{"p50":([0-9.eE+-]*),.*"p99":([0-9.eE+-]*),"p99.9".*"latency_ms_by_op"'
 
-# A single client writes through a node that does not lead, as two of three do.
+# Rotate the endpoints so that a follower is first. A single client then uses a follower, as two in three clients do.
 begin_at_follower() {
     local i
     for i in $(seq "$(leader)"); do
@@ -66,7 +66,8 @@ load_etcd() {
     sed -nE 's,(.*[ :]|)([0-9.]+)/s p50 ([0-9.]+) ms p99 ([0-9.]+) ms.*,\2 \3 \4,p' <<<"$line"
 }
 
-# measure SYSTEM WORKLOAD CLIENTS FILE [FLAG...]: append "RATE P50 P99", and the effort for each request.
+# measure SYSTEM WORKLOAD CLIENTS FILE [FLAG...]: append "RATE P50 P99" and the counters of effort() per request to
+# FILE.
 measure() {
     local result before after
     "load_$1" "$2" "$3" 1 "${@:5}" >/dev/null
@@ -78,7 +79,8 @@ measure() {
         <<<"$result $before $after" >>"$4"
 }
 
-# limit CONTROLLER FILE FILE_OF_VERSION_2 VALUE: one control group for each node, so that they do not share it.
+# limit CONTROLLER V1_FILE V2_FILE VALUE: set a cgroup limit. Each node has its own cgroup, so they do not share the
+# limit.
 limit() {
     local node group root=/sys/fs/cgroup file=$3
     [ ! -d "$root/$1" ] || root=$root/$1 file=$2
@@ -103,7 +105,7 @@ limit_nodes() {
     limit blkio blkio.throttle.write_bps_device io.max "$device $rate"
 }
 
-# The end of the sentence below a table.
+# Print the resource limits, as the end of the sentence below a table.
 describe_limits() {
     printf '%s%s.\n' "${memory:+, $memory of memory for each node}" "${disk_rate:+, which writes $disk_rate per second}"
 }

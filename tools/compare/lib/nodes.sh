@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# For tools/bench-compare: three nodes, and stopping all that was started.
+# For tools/bench-compare: start three nodes, and stop all started processes on exit.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 work=$(mktemp -d "$parent/bench-compare-XXXXXX")
 declare -a pids=() api=() peer=()
 system=
-daemon= # Instead of that of --build.
+daemon= # The holdfastd to run. If empty, the one from --build.
 postgres_pid=
 standby_pid=
 redis_pid=
@@ -72,16 +72,16 @@ clean_up() {
 trap clean_up EXIT
 trap 'exit 1' INT TERM
 
-# run_package NAME FLAG...: a mode that is a Python package in tools/compare.
+# run_package NAME FLAG...: run a mode that is implemented as a Python package in tools/compare.
 run_package() {
     PYTHONPATH=$top/tools/compare setsid python3 -BPu -m "$1" --build "$build" --work "$work" "${@:2}" &
     pids=($!)
-    trap 'end_nodes TERM; exit 1' HUP INT TERM # It stops its servers and removes what it has set up.
+    trap 'end_nodes TERM; exit 1' HUP INT TERM # On SIGTERM, the package stops its servers and cleans up.
     wait $!
     pids=()
 }
 
-# await WHAT LOG COMMAND...: until it succeeds. What is late ends the benchmark, with the end of its log.
+# await WHAT LOG COMMAND...: retry the command until it succeeds. After 60 s, abort and print the tail of LOG.
 await() {
     local what=$1 log=$2 begin=$SECONDS
     shift 2
@@ -154,7 +154,7 @@ wait_ready() {
     done
 }
 
-# Three nodes of system $1 with the data that is there, if any.
+# Start three nodes of system $1, on their existing data if there is any.
 start_nodes() {
     local node
     system=$1
@@ -163,13 +163,13 @@ start_nodes() {
     for node in 1 2 3; do wait_ready "$node"; done
 }
 
-# Three empty nodes of system $1 on new ports.
+# Start three empty nodes of system $1 on new ports.
 start_fresh() {
     rm -rf "${work:?}/$1"
     choose_ports
     start_nodes "$1"
-    sleep 1 # What a start leaves to do is not what is measured.
-    # A cluster with a key begins closed, and nothing here is about tokens.
+    sleep 1 # Keep the remaining startup work out of the measurement.
+    # A cluster with a key requires tokens by default. Allow anonymous access, because tokens are not measured here.
     if [ "$1" = holdfast ] && [ -n "$authority" ]; then
         curl -sf --unix-socket "$work/holdfast/n1/api.sock" -X PUT -H 'Content-Type: application/json' \
             -d '{"rights":["admin"]}' http://localhost/v1/tokens/anonymous >/dev/null
@@ -178,7 +178,7 @@ start_fresh() {
 
 current_term() { "$build/holdfast" -e "$holdfast_endpoints" status -o json | sed -n 's/.*"term": *\([0-9]*\).*/\1/p'; }
 
-# The number of the node that leads.
+# Print the number of the leader, from 1 to 3.
 leader() {
     local name
     case $system in
@@ -187,7 +187,7 @@ leader() {
             sed -n 's/.*"leader": *"n\([123]\)".*/\1/p')
         ;;
     etcd)
-        # ENDPOINT, ID, VERSION, SIZE, IS LEADER, ...
+        # The output's columns are: ENDPOINT, ID, VERSION, SIZE, IS LEADER, ...
         name=$(etcdctl --endpoints="$etcd_endpoints" endpoint status -w simple 2>/dev/null |
             awk -F', ' '$5 == "true" {print NR; exit}')
         ;;

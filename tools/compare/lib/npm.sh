@@ -2,7 +2,8 @@
 # For tools/bench-compare: the TypeScript client, and other systems' packages from npm.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
-# Build the client, and install the packages of the directories $@. Their scripts do not run: one reports installations.
+# Build the client, and install the npm packages of the directories $@. Skip install scripts: one of them sends
+# telemetry.
 install_client() {
     local package
     command -v npm >/dev/null || die 'npm is missing (apt-get install npm)'

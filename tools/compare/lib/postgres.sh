@@ -2,7 +2,7 @@
 # For tools/bench-compare: a PostgreSQL server.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
-# A program in $postgres_bin or of the newest PostgreSQL, not as root, which it refuses.
+# Exec the program $1 from $postgres_bin or the newest PostgreSQL. Drop root, because PostgreSQL refuses to run as root.
 postgres_program() {
     local name=$1 bin
     shift
@@ -13,7 +13,7 @@ postgres_program() {
     exec "$bin/$name" "$@"
 }
 
-# A server with its defaults, which syncs, on this disk.
+# Start the server on the benchmark's disk, with its default settings, which include fsync.
 run_postgres() {
     (postgres_program postgres -D "$work/postgres/data" -p "$postgres_port" -k "$work/postgres" \
         -c listen_addresses=127.0.0.1 >>"$work/postgres.log" 2>&1) &
@@ -21,7 +21,7 @@ run_postgres() {
     await 'PostgreSQL did not start' "$work/postgres.log" ask_postgres 'SELECT 1'
 }
 
-# Its files, with the flags $@ of initdb.
+# Create the data directory. $@ are passed to initdb.
 create_postgres() {
     command -v psql >/dev/null || die 'psql is not installed (apt-get install postgresql)'
     mkdir "$work/postgres"
@@ -48,7 +48,7 @@ run_standby() {
     standby_pid=$!
 }
 
-# A copy of the server, without which it commits nothing.
+# Create and start a synchronous standby.
 start_standby() {
     (postgres_program pg_basebackup -D "$work/postgres/standby" -h 127.0.0.1 -p "$postgres_port" -U bench -R \
         -X stream -c fast >>"$work/postgres.log" 2>&1) || die "pg_basebackup failed: $(tail -n 3 "$work/postgres.log")"

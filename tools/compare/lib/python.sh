@@ -2,7 +2,7 @@
 # For tools/bench-compare: what the benchmarks of the Python client need.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
-# Into the virtual environment of tools/dev.
+# Install the benchmarks' packages into the virtual environment of tools/dev.
 install_python_packages() {
     python=$top/build-python/bin/python
     [ -x "$top/build-python/bin/pip" ] || python3 -m venv "$top/build-python" ||

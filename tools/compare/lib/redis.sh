@@ -11,7 +11,7 @@ start_redis() {
     await 'Redis did not start' "$work/redis.log" redis-cli -p "$redis_port" ping
 }
 
-# Two more servers that follow the first one.
+# Start two replicas of the server.
 start_replicas() {
     local i port
     for i in 0 1; do
