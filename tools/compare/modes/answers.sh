@@ -9,15 +9,15 @@ rows=('frames of the median answer, of 160' 'frames of the worst answer' 'lag, m
     'requests that failed or timed out' 'CPU time per answer: servers, us' 'worker, us' 'followers, us' 'total, us'
     'peak memory: servers, MiB' 'worker, MiB' 'reconnections of followers')
 redis_persists=no
-most_python_answers=1000 # Producing the tokens of that many takes a whole Python process.
+most_python_answers=1000 # Producing the tokens of this many answers saturates one Python process.
 
-# measure_answers NAME COUNT SYSTEM ADDRESS STREAM_URLS WORKER_COMMAND...: then stops the servers.
+# measure_answers NAME COUNT SYSTEM ADDRESS STREAM_URLS WORKER_COMMAND...: measure one round, then stop the servers.
 measure_answers() {
     local file=$work/$1-$2.figures servers=("${pids[@]}" ${redis_pid:+"$redis_pid"} "${replica_pids[@]}")
     ARRIVAL_MS=$((1000 * seconds)) HEARTBEAT_MS=$heartbeat_ms \
         node "$bench/measure.js" "$3" "$4" "$5" "$(IFS=, && echo "${servers[*]}")" "$2" "${@:6}" >>"$file"
     say "$1, $2 answers: $(tail -n 1 "$file")"
-    end_nodes KILL 2>/dev/null # Without the shell's reports of killed jobs.
+    end_nodes KILL 2>/dev/null # Hide the shell's messages about killed jobs.
     end_redis
 }
 

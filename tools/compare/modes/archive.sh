@@ -2,7 +2,7 @@
 # tools/bench-compare archive
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
-# Until the gateway answers; it has a new key each time.
+# Wait until Ceph's S3 gateway is ready, and export its credentials, which change at each start.
 await_rgw() {
     local begin=$SECONDS access secret
     until [ -e "$work/rgw/ready" ]; do
@@ -21,7 +21,7 @@ start_rgw() {
     "$top/tests/lib/servers/ceph-rgw" "$work/rgw" "$monitor_port" "$rgw_port" >"$work/rgw.log" 2>&1 &
     rgw_pid=$!
     await_rgw
-    # (curl 7.88 does not say by itself that it has no body's hash.)
+    # curl 7.88 does not add the header x-amz-content-sha256 by itself.
     curl -sf -X PUT --aws-sigv4 aws:amz:us-east-1:s3 -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' \
         --user "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" "http://127.0.0.1:$rgw_port/bench" || die 'could not create a bucket in Ceph'
 }
@@ -33,7 +33,7 @@ start_repository() {
     esac
 }
 
-# The nodes' archive is the place $1 in the repository, which has nothing in it.
+# Set $archive to a new, empty location named $1 in the repository.
 use_place() {
     case $repository in
     directory)
@@ -45,7 +45,7 @@ use_place() {
     esac
 }
 
-# The place $1 does not answer, until it is brought back.
+# Make the archive location $1 unavailable, until bring_back.
 take_away() {
     case $repository in
     directory)
@@ -73,13 +73,13 @@ bring_back() {
     esac
 }
 
-# Node $1's repository, as it says: field $2.
+# Print field $2 of the repository status that node $1 reports.
 archive_field() {
     curl -sf -m 5 "http://127.0.0.1:${api[$1]}/v1/archives" |
         sed -n "s/.*\"repositories\":\\[{[^]]*\"$2\":\"\{0,1\}\([^,\"}]*\).*/\1/p"
 }
 
-# The number of the node that archives; waits until one does.
+# Wait until a node is archiving, and print its number.
 archiver() {
     local node
     while true; do
@@ -92,11 +92,11 @@ archiver() {
 
 make_full() { "$build/holdfast" -e "http://127.0.0.1:${api[$1]}" --timeout 10m archive now >/dev/null; }
 
-# Node $1 archives. The p99 of writes, in milliseconds, without and with fulls, in turns: lines of two.
-# One full after the other, as a single one may be too short to show in a percentile.
+# For each round, print the write p99 in ms without and with full backups on the archiving node $1. The backups run back
+# to back, because a single one may be too short to show in a percentile.
 measure_p99() {
     local fulls before during round
-    write_p99 20 >/dev/null # Until flushes come as they will.
+    write_p99 20 >/dev/null # Warm up until flushes reach their steady state.
     for round in $(seq "$rounds"); do
         before=$(write_p99 10)
         while make_full "$1"; do :; done &
@@ -110,14 +110,14 @@ measure_p99() {
     done
 }
 
-# Revisions as they are seen, with the time, until killed.
+# Log the time and the cluster's revision every 50 ms, until killed.
 watch_revisions() {
     while sleep 0.05; do
         echo "$(date +%s%N) $(curl -sf -m 1 "http://127.0.0.1:${api[1]}/v1/cluster" | sed -n 's/.*"revision":\([0-9]*\),"applied.*/\1/p')"
     done >"$work/revisions"
 }
 
-# Round $1: all nodes are killed under load; what is restored is so many milliseconds old.
+# Round $1: kill all nodes under load, restore the archive, and print how many milliseconds of writes were lost.
 measure_loss() {
     local writer watcher ended revision
     rm -rf "${work:?}/restored"
@@ -138,7 +138,8 @@ measure_loss() {
     awk -v ended="$ended" -v revision="$revision" '$2 > revision {print int((ended - $1) / 1e6); exit}' "$work/revisions"
 }
 
-# The repository is away while clients write; how fast does node $1 catch up? "BYTES MILLISECONDS" in $work/deltas.
+# Write while the repository is unavailable, then time how fast node $1 catches up. Saves "BYTES MILLISECONDS" in
+# $work/deltas.
 measure_deltas() {
     local waiting begin asker
     take_away main
@@ -147,7 +148,7 @@ measure_deltas() {
     waiting=$(archive_field "$1" lag_bytes)
     bring_back main
     begin=$(date +%s%N)
-    make_full "$1" & # At once, not with the next try.
+    make_full "$1" & # Makes the node resume now, instead of at its next retry.
     asker=$!
     while [ "$(archive_field "$1" lag_bytes)" -gt 100000 ]; do sleep 0.02; done
     echo "$waiting $(milliseconds "$begin")" >"$work/deltas"
@@ -178,7 +179,7 @@ run_archive() {
             --duration 20 --warmup 0 --connections 64 | tee "$work/more" >&2
         writes=$((writes + $(sed -nE 's/^latency .*\(([0-9]+)\)$/\1/p' "$work/more")))
     done
-    sleep 12 # The last delta is made.
+    sleep 12 # Wait for the last incremental backup.
     end_nodes TERM
     "$build/holdfast" archive list "$archive" >&2
     begin=$(date +%s%N)

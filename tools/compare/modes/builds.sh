@@ -5,7 +5,7 @@
 # shellcheck source=/dev/null
 . "$top/tools/compare/modes/failover.sh"
 
-# The name of a file with figures, and its row.
+# Each entry has the suffix of a file of figures, and the title of its row.
 rows=(
     'put-1|writes/s, 1 client'
     'put-64|writes/s, 64 clients'
@@ -16,7 +16,7 @@ rows=(
     'STOP|failover after SIGSTOP, ms'
 )
 
-# measure_build NAME DIRECTORY: one round. The load generator is always that of --build.
+# measure_build NAME DIRECTORY: run one round. The load generator always comes from --build.
 measure_build() {
     local way leading term
     daemon=$2/holdfastd
@@ -37,7 +37,7 @@ measure_build() {
     holdfast_endpoints=http://127.0.0.1:${api[(leading + 1) % 3 + 1]},http://127.0.0.1:${api[leading]}
     measure holdfast put 1 "$work/$1.degraded-1"
     measure holdfast put 64 "$work/$1.degraded-64"
-    end_nodes KILL 2>/dev/null # Without the shell's reports of killed jobs.
+    end_nodes KILL 2>/dev/null # Hide the shell's messages about killed jobs.
 }
 
 run_builds() {

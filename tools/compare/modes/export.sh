@@ -4,7 +4,7 @@
 
 cli() { "$build/holdfast" -e "$holdfast_endpoints" "$@" >&2; }
 
-# Append the p99 of writes to $work/p99, for one period after the other, while process $1 runs.
+# While process $1 runs, append the write p99 of each period of $seconds to $work/p99.
 write_beside() {
     while [ -e "/proc/$1" ]; do write_p99 "$seconds" >>"$work/p99"; done
 }
@@ -12,7 +12,7 @@ write_beside() {
 # The highest anonymous memory of the three nodes, in KiB.
 nodes_kib() { for node in 1 2 3; do anonymous_kib "${pids[$node]}"; done | sort -n | tail -n 1; }
 
-# measure_command NAME COMMAND...: print a row for it. The first row is the usual state.
+# measure_command NAME COMMAND...: run the command under write load, and print its row. The first row is the baseline.
 measure_command() {
     local begin command writer took now own=0 nodes=0
     : >"$work/p99"
@@ -37,7 +37,7 @@ measure_command() {
 
 stat_of() { curl -sf -m 5 "http://127.0.0.1:${api[1]}/v1/namespaces/$1/stats" | sed "s/.*\"$2\":\([0-9]*\).*/\1/"; }
 
-# An export with sessions of 10 turns: a question of 200 bytes, and an answer of 2 KB.
+# Print an export file whose sessions have 10 turns, each with a question of 200 bytes and an answer of 2 KB.
 print_chats() {
     "$build/holdfast-bench" --print-text | awk -v sessions="$sessions" '{ text = text $0 } END {
         print "{\"kind\":\"header\",\"format\":1,\"namespace\":{\"name\":\"big\"}}"
@@ -60,14 +60,14 @@ run_export() {
     say "writing $sessions sessions"
     print_chats | cli namespace import big - --edited --full-speed --work-dir "$work"
     cli archive now --timeout 1h
-    end_nodes TERM # What filling took in memory is not the usual amount.
+    end_nodes TERM # Restart, so that the memory used for the import does not distort the figures.
     start_nodes holdfast
     printf '\nA namespace with %s sessions, %s events and %s MB; the state has %s MB on disk.\n' "$sessions" \
         "$(stat_of big events)" $(($(stat_of big bytes) / 1000000)) $(($(stat -c %s "$work/holdfast/n1/state/data.mdb") / 1000000))
     printf '\n| under %s writes/s of another tenant | time | holdfast | a node | their p99: median of %s s periods | worst period |\n' \
         "$rate" "$seconds"
     printf '| --- | --- | --- | --- | --- | --- |\n'
-    # A node that has run for a while has filled its log, which it keeps in memory, several times.
+    # Warm up: a node keeps its log in memory, and a long-running node has filled it several times.
     load_holdfast put 32 40 --rate 2000 --value-size 4K --keys 10000 >/dev/null
     write_p99 10 >/dev/null
     measure_command 'nothing else' sleep $((6 * seconds))
@@ -75,7 +75,7 @@ run_export() {
 
     revision=$(curl -sfi -m 5 "http://127.0.0.1:${api[1]}/v1/namespaces/big" | sed -n 's/^Holdfast-Revision: \([0-9]*\).*/\1/p')
     cli -n big session delete "$session"
-    sleep 12 # The next incremental backup is made.
+    sleep 12 # Wait for the next incremental backup.
     measure_command 'restore of one session' "${holdfast[@]}" namespace restore big "$archive" --to-revision "$revision" \
         --work-dir "$work" --session "$session" --yes
 

@@ -4,7 +4,7 @@
 
 pauses=$top/clients/typescript/bench/pauses
 
-# measure_client_pauses leader|follower SIGNAL: both libraries use the node that fails.
+# measure_client_pauses leader|follower SIGNAL: signal the node that both client libraries are using.
 measure_client_pauses() {
     local ended endpoints client
     local -A applications
@@ -28,7 +28,7 @@ measure_client_pauses() {
         say "$client, SIG$2 of a $1: pauses of $(tail -n 1 "$work/$client.out") ms"
         rm "$work/$client.out"
     done
-    end_nodes KILL 2>/dev/null # Without the shell's reports of killed jobs.
+    end_nodes KILL 2>/dev/null # Hide the shell's messages about killed jobs.
 }
 
 compare_client_pauses() {

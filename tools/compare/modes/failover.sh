@@ -5,21 +5,21 @@
 # shellcheck source=/dev/null
 . "$top/tools/compare/modes/failover-pauses.sh"
 
-# What ends the leader: its process (KILL), or, as far as others can see, its machine (STOP).
+# How the leader fails: KILL ends its process, and STOP looks to the other nodes like a dead machine.
 declare -A endings=([KILL]='its process is killed' [STOP]='it stands still, as if its machine were gone')
-failover_seconds=2.3 # Of the writer. The leader ends after the first.
-kills_per_cluster=10 # Then the next system has its turn.
+failover_seconds=2.3 # How long the writer runs. The leader fails after one second.
+kills_per_cluster=10 # After this many, the next system is measured.
 
-# End node $2 by signal $1. After KILL its process is gone when this returns.
+# Send signal $1 to node $2. Unless the signal is STOP, wait for the process to exit.
 end_node() {
     kill "-$1" "${pids[$2]}"
     [ "$1" = STOP ] || wait "${pids[$2]}" 2>/dev/null || true
 }
 
-# The endpoints $1 without that of node $2: a client of the leader would first wait for its own timeout.
+# Print the endpoints $1 without node $2. A client of the failed leader would first wait for its own timeout.
 without_node() { tr , '\n' <<<"$1" | sed "$2d" | paste -sd,; }
 
-# End the leader by signal $1 while one client writes; append the longest time without an acknowledged write to file $2.
+# Send signal $1 to the leader while one client writes. Append the longest gap between acknowledged writes to file $2.
 failover_holdfast() {
     local output=$work/failover.json ended writer
     ended=$(leader)
@@ -35,7 +35,7 @@ failover_holdfast() {
     sleep 0.5
 }
 
-# etcd has no writer of that kind: a put that is tried again until it succeeds takes its place.
+# The same for etcd. holdfast-bench cannot write to it, so time a put that is retried until it succeeds.
 failover_etcd() {
     local ended begin others
     ended=$(leader)
@@ -50,7 +50,7 @@ failover_etcd() {
     sleep 0.5
 }
 
-# measure_failovers SUBJECT SECURITY COUNT: in a new cluster of "holdfast", "earlier" or "etcd", which is "plain" or has "TLS".
+# measure_failovers holdfast|earlier|etcd plain|TLS COUNT: measure COUNT failovers per signal in a new cluster.
 measure_failovers() {
     local way i file daemon='' authority=''
     [ "$1" != earlier ] || daemon=$earlier/holdfastd

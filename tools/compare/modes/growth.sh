@@ -4,7 +4,7 @@
 
 few_items=100000
 
-# Until the nodes have archived what was written, and use less than a tenth of a processor.
+# Wait until the nodes use less than a tenth of a core, which means that they have finished archiving.
 wait_idle() {
     local before after
     before=$(effort)
@@ -15,7 +15,7 @@ wait_idle() {
     do before=$after; done
 }
 
-# Medians of all rounds with $1 items, which are written first, go to $2.*; what an item takes on disk to $2.bytes.
+# Write $1 items, then append each round's figures to $2.put and $2.get. Save the disk bytes per item in $2.bytes.
 measure_items() {
     local round
     say "writing $1 items"

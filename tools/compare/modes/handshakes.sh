@@ -2,8 +2,8 @@
 # tools/bench-compare handshakes
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
-# The p99 of writes while a stranger begins one TLS connection after the other at port $1. How many it began
-# per second is appended to the file $2.
+# Print the write p99 while an unauthenticated client keeps opening TLS connections to port $1. Append its handshakes
+# per second to file $2.
 p99_beside_strangers() {
     nice -n 19 openssl s_time -connect "127.0.0.1:$1" -new -time $((seconds + 2)) >"$work/knocks" 2>&1 &
     sleep 1
@@ -20,7 +20,7 @@ run_handshakes() {
     describe_machine
     first=$(leader)
     term=$(current_term)
-    write_p99 5 >/dev/null # Until flushes come as they will.
+    write_p99 5 >/dev/null # Warm up until flushes reach their steady state.
     for round in $(seq "$rounds"); do
         write_p99 "$seconds" >>"$work/alone"
         p99_beside_strangers "${api[$first]}" "$work/knocks.api" >>"$work/api"

@@ -2,12 +2,12 @@
 # tools/bench-compare lasting
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
-# Until the flushes have fallen behind.
+# Seconds of warm-up, enough for the flushes to fall behind the writes.
 lasting_warmup=8
 lasting_clients=(64 1000)
 figures_and_longest=${figures%'"latency_ms_by_op"'}'"max":([0-9.eE+-]*),.*"latency_ms_by_op"'
 
-# measure_lasting NAME: start the nodes on the data that is there, and append "RATE P50 P99 LONGEST" to NAME.CLIENTS.
+# measure_lasting NAME: start the nodes on the existing data, and append "RATE P50 P99 LONGEST" to NAME.CLIENTS.
 measure_lasting() {
     local clients result
     start_nodes holdfast

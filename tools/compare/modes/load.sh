@@ -55,7 +55,7 @@ print_load() {
     describe_limits
 }
 
-# load_all NAME: all cases on the nodes that were just started, which end then.
+# load_all NAME: run all cases on the nodes that were just started, then stop the nodes.
 load_all() {
     local i workload theirs clients
     begin_at_follower

@@ -2,7 +2,7 @@
 # tools/bench-compare mirror
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
-# Until the tables hold what was there at revision $1.
+# Wait until the mirror's tables are consistent at revision $1 or later.
 await_mirror() {
     until [ "$(ask_postgres "SELECT exact AND revision >= $1 FROM holdfast_mirror.position" 2>/dev/null)" = t ]; do
         sleep 0.05
@@ -13,8 +13,7 @@ cluster_revision() {
     curl -sf -m 5 "http://127.0.0.1:${api[1]}/v1/cluster" | sed -n 's/.*"revision":\([0-9]*\),"applied.*/\1/p'
 }
 
-# How old the tables are, in milliseconds, every 20 ms: the time since the last change that is in
-# them. Until killed.
+# Print the mirror's lag in milliseconds every 20 ms, until killed. The lag is the age of its newest change.
 watch_age() {
     printf '%s \\watch 0.02\n' \
         'SELECT extract(epoch FROM clock_timestamp() - time) * 1000 FROM holdfast_mirror.position' |

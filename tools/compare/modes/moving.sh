@@ -2,13 +2,13 @@
 # tools/bench-compare moving
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
-# printed LANGUAGE NUMBER: that block of docs/moving.md.
+# printed LANGUAGE NUMBER: print the NUMBERth code block in that language from docs/moving.md.
 printed() {
     awk -v language="$1" -v number="$2" '/^```/ { inside = substr($0, 4) == language && ++n == number; next } inside' \
         "$top/docs/moving.md"
 }
 
-# A schema with $1 chats, each with a question of 64 bytes and an answer of 320.
+# Create a schema with $1 chats, each with a question of 64 bytes and an answer of 320.
 fill_chats() {
     psql_bench -d app -v ON_ERROR_STOP=1 <<END
 CREATE SCHEMA chats_$1;
@@ -23,15 +23,15 @@ VACUUM ANALYZE chats, messages;
 END
 }
 
-# The CPU time of the nodes, and of PostgreSQL's finished connections.
+# Print the CPU time in ms of the nodes, and of PostgreSQL's postmaster and its exited backends.
 servers_ms() {
     local pid
     for pid in "${pids[@]}" "$postgres_pid"; do cat "/proc/$pid/stat"; done |
         awk -v hertz="$(getconf CLK_TCK)" '{n += $14 + $15 + $16 + $17} END {printf "%.0f\n", n * 1000 / hertz}'
 }
 
-# Run the page's commands on $1 chats. Each program leaves its CPU time and peak memory in a file.
-# shellcheck disable=SC2317 # The page calls the functions.
+# Run the commands of docs/moving.md on $1 chats. Each program saves its CPU time and peak memory in a file.
+# shellcheck disable=SC2317 # The page's commands call the functions.
 run_recipe() (
     PATH=$(realpath "$build"):$PATH
     cd "$work" || exit

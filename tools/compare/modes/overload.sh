@@ -8,7 +8,7 @@ most_attempts=3
 backlog_seconds=4
 declare -A titles=([plain]='without TLS' [tls]='with TLS' [python]='Python workers, without TLS' [python-tls]='Python workers, with TLS')
 
-# start_cluster PART holdfast|earlier: three empty nodes, and the environment of their clients. Sets $programs.
+# start_cluster PART holdfast|earlier: start three empty nodes, and set their clients' environment and $programs.
 start_cluster() {
     local tree=$top
     programs=$build
@@ -26,7 +26,7 @@ start_cluster() {
     export HOLDFAST_TOKEN HOLDFAST_CA=$work/ca.pem HOLDFAST_ENDPOINTS=${holdfast_endpoints//http:/https:}
 }
 
-# A throttled node stands still for longer than the default election timeout, and has no use for a second API thread.
+# A throttled node pauses for longer than the default election timeout, and cannot use a second API thread.
 start_small_cluster() {
     HOLDFAST_ELECTION_TIMEOUT=5000 HOLDFAST_API_THREADS=1 HOLDFAST_MEMORY_LIMIT=512M start_cluster "$@"
     share=0.015
@@ -35,11 +35,11 @@ start_small_cluster() {
 
 node_pids() { (IFS=, && echo "${pids[*]}"); }
 
-# measure_capacity PART: sets $capacity, for both builds.
+# measure_capacity PART: set $capacity from this build. The earlier build is measured with the same value.
 measure_capacity() {
     start_small_cluster "$1" holdfast
     capacity=$(node "$bench/capacity.js" "$(node_pids)" $share "${phase_seconds[0]}")
-    end_nodes KILL 2>/dev/null # Without the shell's reports of killed jobs.
+    end_nodes KILL 2>/dev/null # Hide the shell's messages about killed jobs.
 }
 
 # measure_burst PART holdfast|earlier

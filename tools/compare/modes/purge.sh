@@ -19,7 +19,7 @@ run_purge() {
     curl -sf -m 10 -X DELETE "http://127.0.0.1:${api[1]}/v1/namespaces/doomed" || die 'could not delete the namespace'
     write_p99 10 >"$work/during" &
     writer=$!
-    # What is written meanwhile stays: far less than there was.
+    # The concurrent writes add records too, but far fewer than $sessions.
     until [ "$(records)" -lt $((left + sessions)) ]; do sleep 0.2; done
     took=$(milliseconds "$begin")
     wait $writer

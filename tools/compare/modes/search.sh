@@ -2,7 +2,7 @@
 # tools/bench-compare search
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
-# Debian 12 has no pgvector.
+# Install PostgreSQL with pgvector from conda-forge, because Debian 12 has no pgvector.
 install_pgvector() {
     postgres_bin=$top/build-pgvector/bin
     [ ! -e "$top/build-pgvector/share/extension/vector.control" ] || return 0

@@ -4,7 +4,7 @@
 
 bench=$top/clients/typescript/bench/steps
 
-# Append the figures of system $1 at the addresses $2 to its file. 64 tasks come first, as they warm it up sooner.
+# Append the figures of system $1 at the addresses $2 to its file. The run with 64 tasks is first: it warms up faster.
 measure_steps() {
     RESTATE_LOGGING=ERROR node "$bench/measure.js" "$1" "$2" "$seconds" 64 1 >>"$work/$1.figures"
     say "$1: $(tail -n 1 "$work/$1.figures")"
@@ -14,10 +14,10 @@ measure_this() {
     daemon=$build/holdfastd
     start_fresh holdfast
     measure_steps holdfast "$holdfast_endpoints"
-    end_nodes KILL 2>/dev/null # Without the shell's reports of killed jobs.
+    end_nodes KILL 2>/dev/null # Hide the shell's messages about killed jobs.
 }
 
-# With the benchmark of that commit, which loads the client beside it.
+# Measure the earlier build with the benchmark of --earlier-client, which loads that commit's client.
 measure_earlier() {
     [ -n "$earlier" ] || return 0
     daemon=$earlier/holdfastd
@@ -27,7 +27,7 @@ measure_earlier() {
     end_nodes KILL 2>/dev/null
 }
 
-# measure_systems ROUND: each system starts empty, and runs alone. The two builds take turns at being first.
+# measure_systems ROUND: each system starts empty, and runs alone. The two builds alternate in going first.
 measure_systems() {
     (($1 % 2)) || measure_earlier
     measure_this
@@ -56,7 +56,7 @@ print_system() {
     printf ' %s |\n' "$(median_and_range "$file" 2)"
 }
 
-# Restate contacts api.github.com even without telemetry, so start again in a network that has only loopback.
+# Restate contacts api.github.com even without telemetry, so re-execute in a network namespace with only loopback.
 isolate_network() {
     local flags=(--net)
     [ -z "${BENCH_COMPARE_ISOLATED:-}" ] || return 0
@@ -90,7 +90,7 @@ run_steps() {
     printf '\nMedians and ranges of %s rounds of %s s. A task has 20 steps of 1 KiB.\n\n' "$rounds" "$seconds"
 
     daemon=$build/holdfastd
-    archive=none start_fresh holdfast # Only the tasks may cause commands.
+    archive=none start_fresh holdfast # No archive, so that only the tasks cause commands.
     node "$bench/print-counts.js" "$holdfast_endpoints" "$tasks"
     end_nodes KILL 2>/dev/null
 }

@@ -2,7 +2,7 @@
 # tools/bench-compare streams
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
-# Follow ten sessions called $1... on the first node, and read nothing.
+# Open $streams event streams on node 1, spread over the sessions ${1}0 to ${1}9, and never read them.
 hold_streams() {
     local i fd
     for ((i = 0; i < streams; i++)); do
@@ -11,10 +11,10 @@ hold_streams() {
             "$1" $((i % 10)) >&"$fd"
     done
     : >"$work/held"
-    kill -STOP $BASHPID # Another program would inherit the connections.
+    kill -STOP $BASHPID # Stop instead of running sleep, which would inherit the connections.
 }
 
-# Ten sessions called $1..., with $2 events of 200 kB each.
+# Create the sessions ${1}0 to ${1}9, with $2 events of 200 kB each.
 make_sessions() {
     local i
     {
@@ -29,7 +29,7 @@ make_sessions() {
 }
 
 sent_bytes() { curl -sf -m 5 "http://127.0.0.1:${api[1]}/metrics" | sed -n 's/^holdfast_http_sent_bytes_total \([0-9]*\)$/\1/p'; }
-# Until clients that read nothing have got all that their systems take.
+# Wait until the node has almost stopped sending, because the clients' socket buffers are full.
 await_standstill() {
     local before=0 now
     while now=$(sent_bytes) && [ $((now - before)) -gt 1000000 ]; do
@@ -38,8 +38,8 @@ await_standstill() {
     done
 }
 
-# With streams of the sessions $1..., and $2 KiB of memory before there were any: "P99_WITHOUT P99_WITH
-# KIB_PER_STREAM".
+# Print "P99_WITHOUT P99_WITH KIB_PER_STREAM" for streams of the sessions ${1}0 to ${1}9. $2 is the node's memory in KiB
+# before it had any streams.
 measure_streams() {
     local without with memory
     without=$(write_p99 "$seconds")
@@ -67,9 +67,9 @@ run_streams() {
     describe_machine
     make_sessions idle 0
     make_sessions unread 10
-    write_p99 10 >/dev/null # Until flushes come as they will.
+    write_p99 10 >/dev/null # Warm up until flushes reach their steady state.
     idle=$(anonymous_kib "${pids[1]}")
-    for kind in idle unread; do # In this order, as a process keeps some of the memory that it has had.
+    for kind in idle unread; do # The smaller case is first, because a process keeps some freed memory.
         for round in $(seq "$rounds"); do
             measure_streams $kind "$idle" >>"$work/$kind"
             say "round $round of $rounds, $kind: p99 without and with, KiB per stream: $(tail -n 1 "$work/$kind")"

@@ -14,7 +14,7 @@ measure_cost() {
     leading=$(leader)
     node "$client/bench/task-cost.js" "$3" "http://127.0.0.1:${api[leading]}" "$holdfast_endpoints" "$tasks" "$4" \
         >>"$work/$1-$4.figures"
-    end_nodes KILL 2>/dev/null # Without the shell's reports of killed jobs.
+    end_nodes KILL 2>/dev/null # Hide the shell's messages about killed jobs.
 }
 
 # print_costs KIND TITLE

@@ -4,7 +4,7 @@
 
 flood_quota=100 # Writes per second.
 
-# Flood a namespace with $1 connections that do not wait for anything, and print the p99 of the others.
+# Flood the namespace $1 from 64 connections without a rate limit, and print the write p99 of another namespace.
 p99_beside_flood() {
     local flood
     "$build/holdfast-bench" --endpoint "$holdfast_endpoints" --namespace "$1" --workload put --connections 64 \
@@ -12,7 +12,7 @@ p99_beside_flood() {
     flood=$!
     sleep 1
     write_p99 "$seconds"
-    wait $flood || true # What is refused counts as errors.
+    wait $flood || true # Writes over the quota count as errors.
     sed -n 's/.*"rate_per_s":\([0-9]*\).*"429":\([0-9]*\).*/\1 \2/p' "$work/flood" >>"$work/flood.$1"
 }
 
@@ -30,7 +30,7 @@ run_tenants() {
         write_p99 "$seconds" >>"$work/alone"
         p99_beside_flood limited >>"$work/limited"
     done
-    # Last, as the nodes flush what it has written for a while.
+    # The unlimited flood runs last, because the nodes keep flushing its writes for a while.
     for round in $(seq "$rounds"); do p99_beside_flood unlimited >>"$work/unlimited"; done
     printf '\n| p99 of %s writes/s, medians of %s rounds of %s s, alternating | | |\n| --- | --- | --- |\n' "$rate" "$rounds" "$seconds"
     printf '| no other writers | %.2f ms | |\n' "$(median <"$work/alone")"

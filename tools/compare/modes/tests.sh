@@ -2,7 +2,7 @@
 # tools/bench-compare tests
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
-# Of the whole machine, because the tests start processes for which no parent waits.
+# Print the CPU seconds of the whole machine, because the tests start processes that no parent waits for.
 busy_seconds() { awk -v hz="$(getconf CLK_TCK)" '$1 == "cpu" { print int(($2 + $3 + $4 + $7 + $8) / hz) }' /proc/stat; }
 
 # time_tests COMMIT FILE: add a line with the CPU seconds, the elapsed seconds and the number of tests.

@@ -2,8 +2,8 @@
 # tools/bench-compare turns
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
-# Each row of the table has data of its own, which is filled once. Its servers run only during its own rounds, so that nothing
-# disturbs another row, and so that a round is charged for all that they write until they have stopped.
+# Each row of the table has its own data, which is filled once. Its servers run only during its own rounds, so that they
+# disturb no other row, and so that a round is charged for all their writes up to their shutdown.
 row_titles=() row_systems=() row_builds=() row_sessions=() row_flags=()
 turn_files=$top/tools/compare/turns
 turn_clients=64
@@ -40,7 +40,7 @@ bench_turns() {
         --workload turns --connections $turn_clients --warmup 0 --output json "${flags[@]}" "$@"
 }
 
-# It ends with full backups, so that those of the fill do not fall into a round.
+# Fill the cluster. Finish with full backups, so that the backups that the fill triggers do not fall into a round.
 fill_holdfast() {
     local node
     start_turns_holdfast
@@ -53,7 +53,7 @@ fill_holdfast() {
     stop_turns_holdfast
 }
 
-# load_turns_SYSTEM prints "TURNS RATE P50 P99", and sets start_us to the processor time that the servers have used before the first turn.
+# load_turns_SYSTEM prints "TURNS RATE P50 P99", and sets start_us to the servers' CPU time before the first turn.
 load_turns_holdfast() {
     local line
     start_us=$(ticks_us 14 "${pids[@]}")
@@ -66,7 +66,7 @@ state_files_of_holdfast() { printf '%s\0' "$work/holdfast"/n?/state/data.mdb; }
 
 directory_bytes() { du -scb "$@" | awk 'END {print $1}'; }
 
-# sizes_of_SYSTEM prints the bytes of one copy, while the servers are stopped: "IN_USE FILES ARCHIVE".
+# sizes_of_SYSTEM prints the bytes of one copy, as "IN_USE FILES ARCHIVE". Call it while the servers are stopped.
 sizes_of_holdfast() {
     local files archives=0
     files=$(stat -c %s "$work/holdfast/n1/state/data.mdb")
@@ -85,7 +85,7 @@ start_turns_postgres() {
     await 'the standby did not follow' "$work/standby.log" has_standby
 }
 
-# A standby that is stopped deletes its old WAL segments. With a checkpoint it keeps them for reuse, as it would all day.
+# A standby deletes its old WAL segments when it stops. After a checkpoint it recycles them instead, as in production.
 stop_turns_postgres() {
     ask_postgres 'CHECKPOINT'
     psql_bench -c 'SET synchronous_commit = remote_apply' -c "SELECT pg_logical_emit_message(true, 'bench', '')" >/dev/null
@@ -121,19 +121,19 @@ fill_postgres() {
     stop_turns_postgres
 }
 
-# It replaces the shell, so call it in the background.
+# Runs exec, so call this in the background.
 pgbench_turns() {
     postgres_program pgbench -h 127.0.0.1 -p "$postgres_port" -U bench -n -M prepared "$@" postgres >>"$work/pgbench.log" 2>&1
 }
 
-# Prints the processes of the primary once pgbench has made all its connections, after which it sends its first statement.
+# Save the primary's pids in $work/processes. Fails until pgbench has sent a statement, and so has fully connected.
 postgres_processes() {
     ask_postgres "SELECT pid FROM pg_stat_activity WHERE application_name <> 'psql' AND backend_type <> 'autovacuum worker'
         AND EXISTS (SELECT FROM pg_stat_activity WHERE application_name = 'pgbench' AND query <> '')" | grep . >"$work/processes"
 }
 
-# Making the connections takes seconds, so the round begins after that. SIGALRM ends pgbench as the end of its time does. A turn
-# counts if its answer is stored.
+# Connecting takes seconds, so the round begins afterwards. SIGALRM ends pgbench normally, as if its time were up. A
+# turn counts if its answer is stored.
 load_turns_postgres() {
     local before after clients expiry
     local -a processes
@@ -147,7 +147,7 @@ load_turns_postgres() {
     pgbench_turns -f "$work/postgres/expire.sql" -T "$seconds" &
     expiry=$!
     sleep "$seconds"
-    kill -ALRM $clients || true # If it has failed, "wait" reports that.
+    kill -ALRM $clients || true # If pgbench has already failed, "wait" reports that.
     wait $clients || die "pgbench failed: $(tail -n 5 "$work/pgbench.log")"
     wait $expiry || die "pgbench failed: $(tail -n 5 "$work/pgbench.log")"
     after=$(ask_postgres 'SELECT count(*) FROM events WHERE id IS NOT NULL')
@@ -170,7 +170,7 @@ sizes_of_postgres() {
 
 # --- Rounds ---------------------------------------------------------------------------------------
 
-# with_data COMMAND: for $row, whose data is meanwhile where lib/ expects that of its system.
+# with_data COMMAND: run it with the data of $row moved to the directory where lib/ expects that system's data.
 with_data() {
     local place=$work/${row_systems[row]}
     [ ! -d "$work/row$row" ] || mv "$work/row$row" "$place"
@@ -185,18 +185,19 @@ fill_row() {
     say "${row_titles[row]}: $((8 * row_sessions[row])) events stored in $((SECONDS - begin)) s"
 }
 
-# ticks_us FIELD PID...: the sum of that field and the next one of /proc/PID/stat, in microseconds. Field 14 is the processor time
-# of a process, and 16 that of its children that have ended.
+# ticks_us FIELD PID...: the sum of that field and the next one of /proc/PID/stat, in microseconds. Field 14 gives the
+# CPU time of a process, and 16 that of its exited children.
 ticks_us() {
     local pid
     for pid in "${@:2}"; do cat "/proc/$pid/stat"; done |
         awk -v field="$1" -v hertz="$(getconf CLK_TCK)" '{n += $field + $(field + 1)} END {printf "%.0f\n", n * 1e6 / hertz}'
 }
 
-# Append "RATE P50 P99", then for each turn "SERVERS_US GENERATOR_US", then for each turn and copy "WRITTEN IN_USE FILES ARCHIVE".
+# Run one round of $row, and append its figures: "RATE P50 P99", the CPU time per turn "SERVERS_US GENERATOR_US", and
+# the kB per turn and copy "WRITTEN IN_USE FILES ARCHIVE".
 measure_row() {
     local name=${row_systems[row]} sectors start_us began_us loaded_us effort sizes
-    "state_files_of_$name" | xargs -0 cat >/dev/null # A server that runs all day has them in memory.
+    "state_files_of_$name" | xargs -0 cat >/dev/null # Warm the page cache, as on a long-running server.
     "start_turns_$name"
     sync -f "$work"
     sectors=$(sectors_written)
@@ -216,7 +217,8 @@ measure_row() {
     say "${row_titles[row]}, $((8 * row_sessions[row])) events: $(tail -n 1 "$work/row$row.figures")"
 }
 
-# Column $1 of $row with $2 decimal places and the unit $3, and its ratio to the first row if that is always positive.
+# Print column $1 of $row with $2 decimals and the unit $3. Add its ratio to the first row, unless that has a value <=
+# 0.
 turn_cell() {
     local own=$work/row$row.figures first=$work/row0.figures
     printf ' %s%s' "$(median_and_range "$own" "$1" "$2")" "${3:+ $3}"

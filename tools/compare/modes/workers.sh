@@ -58,7 +58,7 @@ run_workers() {
         for queue in holdfast holdfast-prefetch holdfast-effects; do
             measure_queue $queue "$holdfast_endpoints"
         done
-        kill -STOP "${pids[@]}" # Nobody has work left while another one is measured.
+        kill -STOP "${pids[@]}" # Freeze Holdfast, so its background work does not disturb the other queues.
         for queue in graphile graphile-batched; do
             measure_queue $queue "postgres://bench@127.0.0.1:$postgres_port/postgres"
             ask_postgres CHECKPOINT
