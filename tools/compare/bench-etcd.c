@@ -1,13 +1,13 @@
-/* For tools/bench-compare: loads etcd the way holdfast-bench loads Holdfast. Each client sends its
- * next request when it has an answer. The keys are a million.
+/* A load generator for etcd that works like holdfast-bench, for tools/bench-compare. Each client
+ * sends its next request as soon as it has a response. Keys are chosen from a million at random.
  *
  * usage: bench-etcd PORT,... put|get|stale-get CLIENTS SECONDS [WARMUP_SECONDS VALUE_BYTES]
  *
  * By default there is no warm-up, and values have 256 bytes.
  *
- * The ports are of loopback. Prints the requests per second, and the median and the 99th percentile
- * of their times in milliseconds. etcd speaks gRPC: a request is an HTTP/2 stream with one message
- * in Protocol Buffers each way. */
+ * The ports are on loopback. Prints the requests per second, and the median and the 99th percentile
+ * of their latency in milliseconds. etcd speaks gRPC: a request is an HTTP/2 stream with one
+ * Protocol Buffers message in each direction. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -31,7 +31,7 @@
 #define MOST_VALUE_BYTES (1u << 20)
 #define MOST_PORTS       7u
 #define MOST_CLIENTS     100000u
-#define MOST_CONNECTIONS 100u /* More clients share them, as etcd's own benchmark has it. */
+#define MOST_CONNECTIONS 100u /* Further clients share them, as in etcd's own benchmark. */
 #define READ_BYTES       65536u
 #define EVENTS           64
 #define LIMIT_MS         10000
@@ -68,7 +68,7 @@ static void put_field(struct buffer *message, unsigned number, const char *bytes
 {
     size_t length = size;
 
-    buffer_append_byte(message, (uint8_t)(number << 3 | 2)); /* 2: bytes behind their length. */
+    buffer_append_byte(message, (uint8_t)(number << 3 | 2)); /* Wire type 2: length-delimited. */
     for (; length >= 128; length >>= 7) {
         buffer_append_byte(message, (uint8_t)(length | 128));
     }
@@ -76,16 +76,18 @@ static void put_field(struct buffer *message, unsigned number, const char *bytes
     buffer_append(message, bytes, size);
 }
 
-/* PutRequest: 1 key, 2 value; RangeRequest: 1 key, 7 serializable, which is what a stale read is.
- */
+/* Encode a gRPC request for a random key. PutRequest has the fields 1 (key) and 2 (value).
+ * RangeRequest has 1 (key) and 7 (serializable, etcd's term for a stale read). */
 static void write_message(struct buffer *message)
 {
     char key[KEY_BYTES + 1];
     size_t size;
 
     buffer_clear(message);
-    buffer_append(message, "\0\0\0\0", 5); /* Not compressed; its length, which follows below. */
-    (void)snprintf(key, sizeof key, "key-%07u", (unsigned)random() % KEYS); /* Fits. */
+    /* The gRPC prefix: a "not compressed" byte, and the length, which is filled in below. */
+    buffer_append(message, "\0\0\0\0", 5);
+    /* Cannot be truncated. */
+    (void)snprintf(key, sizeof key, "key-%07u", (unsigned)random() % KEYS);
     put_field(message, 1, key, KEY_BYTES);
     if (strcmp(operation, "put") == 0) {
         put_field(message, 2, filler, value_bytes);
@@ -147,7 +149,7 @@ static void send_next(struct client *client)
     }
 }
 
-/* --- Answers --- */
+/* --- Responses --- */
 
 static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const uint8_t *name,
                      size_t name_size, const uint8_t *value, size_t value_size, uint8_t flags,
@@ -256,7 +258,7 @@ static unsigned read_ports(char *text, uint16_t ports[MOST_PORTS])
 
     for (char *port = strtok(text, ","); port != NULL; port = strtok(NULL, ",")) {
         if (n == MOST_PORTS) {
-            return 0; /* The usage is printed. */
+            return 0; /* main() then prints the usage. */
         }
         ports[n++] = (uint16_t)strtoul(port, NULL, 10);
     }

@@ -1,12 +1,12 @@
-/* For tools/bench-compare: one of three nodes that do no more than any such system has to. A write
- * goes to the leader, and is answered when two of the three have it on their disks. Every other
- * request is answered at once. There is no state, no check and no failover, and all answers are the
- * same. What these nodes take is the price of the machine's network and disk.
+/* One node of a minimal three-node cluster, which shows tools/bench-compare the cost of the
+ * machine's network and disk alone. A write goes to the leader, and is acknowledged when two of the
+ * three nodes have it on disk. Any other request gets a response immediately. There is no state, no
+ * validation and no failover, and all responses are the same.
  *
  * usage: bench-floor NUMBER LOG_FILE PORT LEADER_PORT
  *
- * Number 1 leads, and has to be started first. The ports are of loopback: for clients, and where
- * the leader waits for the two others. */
+ * Node 1 is the leader, and must be started first. Both ports are on loopback: PORT is for clients,
+ * and LEADER_PORT is where the leader accepts the two followers. */
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -26,15 +26,15 @@
 #define EVENTS           256
 #define READ_BYTES       65536u
 #define BLOCK_BYTES      4096u
-#define LOG_BYTES        (8u << 20) /* Written in a circle. */
-#define ANSWER_BYTES     390        /* As long as Holdfast's to a put. */
+#define LOG_BYTES        (8u << 20) /* The log is a ring buffer. */
+#define ANSWER_BYTES     390        /* The size of Holdfast's response to a put. */
 #define ANSWER_HEAD      "HTTP/1.1 200 OK\r\nContent-Length: %3zu\r\n\r\n"
 
 enum kind {
-    FORWARD,  /* To the leader: so many writes, which follow. */
-    ENTRY,    /* To the others: the entry with this index, which follows. */
-    STORED,   /* To the leader: the entry with this index is on the disk. */
-    COMMITTED /* To the others: answer so many writes. */
+    FORWARD,  /* To the leader: head.number client writes follow. */
+    ENTRY,    /* To a follower: the entry with index head.number follows. */
+    STORED,   /* To the leader: the entry with index head.number is on disk. */
+    COMMITTED /* To a follower: acknowledge the oldest head.number writes. */
 };
 
 struct head {
@@ -43,17 +43,17 @@ struct head {
     uint32_t size;
 };
 
-/* Nodes are counted from this one; on the others, the leader is the second. */
+/* In arrays by node, index 0 is this node. On a follower, index 1 is the leader. */
 static bool is_leader;
 static int peers[NODES] = {-1, -1, -1};
 static int events;
 static struct buffer inputs[MOST_DESCRIPTORS];
-static struct buffer waiting;      /* Descriptors of the clients whose writes are under way. */
-static struct buffer gathered;     /* Writes that have not left this node yet, ... */
-static uint32_t n_gathered[NODES]; /* ... by the node that took them. */
-static uint32_t n_proposed[NODES]; /* Those of the entry that is under way. */
+static struct buffer waiting;      /* Descriptors of the clients with unacknowledged writes. */
+static struct buffer gathered;     /* Writes not yet forwarded or proposed. */
+static uint32_t n_gathered[NODES]; /* Writes in "gathered", by the node that received them. */
+static uint32_t n_proposed[NODES]; /* Writes in the entry in flight, likewise by node. */
 static uint32_t last_index;
-static unsigned n_copies = MAJORITY; /* Of that entry. */
+static unsigned n_copies = MAJORITY; /* Nodes that have stored the last entry. */
 static int log_fd;
 static uint8_t *log_blocks;
 static char answer[ANSWER_BYTES];
@@ -80,7 +80,7 @@ static void store(struct slice bytes)
     offset += size;
 }
 
-/* It is written once first, so that later writes need nothing of the file system's journal. */
+/* Fill the file once, so that later writes do not involve the file system's journal. */
 static void open_log(const char *path)
 {
     log_fd = open(path, O_WRONLY | O_CREAT | O_DIRECT | O_DSYNC, 0600);
@@ -108,7 +108,7 @@ static void answer_writes(uint32_t n)
     buffer_consume(&waiting, n * sizeof(int));
 }
 
-/* Gives the size of the request with which @input begins; 0: it is not whole yet. */
+/* Handle the first request in @input. Returns its size, or 0 if it is still incomplete. */
 static size_t take_request(int fd, struct slice input)
 {
     static const char field[] = "Content-Length: ";
@@ -155,7 +155,7 @@ static void count_copy(uint32_t index)
     answer_writes(n_proposed[0]);
 }
 
-/* As take_request(), for a message of @node. */
+/* Handle the first message in @input from @node. Returns its size, or 0 if it is incomplete. */
 static size_t take_message(unsigned node, struct slice input)
 {
     struct head head;
@@ -188,7 +188,8 @@ static size_t take_message(unsigned node, struct slice input)
     return sizeof head + head.size;
 }
 
-/* The leader has one entry under way at a time, which the others get before its own disk does. */
+/* Forward the gathered writes, or on the leader, propose them. The leader has one entry in flight
+ * at a time, and sends it to the followers before writing it to its own disk. */
 static void send_gathered(void)
 {
     if (gathered.size == 0 || n_copies < MAJORITY) {

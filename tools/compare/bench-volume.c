@@ -3,8 +3,8 @@
  *
  * usage: bench-volume IMAGE FILE
  *
- * FILE shows the image until SIGTERM. Its extended attribute "user.limits" sets the limits per
- * second, as "REQUESTS BYTES"; 0 is no limit, and the default. Nothing is ever synced. */
+ * The image is mounted at FILE until SIGTERM. FILE's extended attribute "user.limits" sets the
+ * limits per second, as "REQUESTS BYTES"; the default, 0, is unlimited. Nothing is ever synced. */
 #define FUSE_USE_VERSION 31
 #include <fuse.h>
 
@@ -20,10 +20,10 @@
 
 #define MS_NS     1000000U
 #define SECOND_NS 1000000000U
-/* An idle volume saves up this much of its budget, which also makes up for sleeping too long. */
+/* An idle volume accumulates up to this much budget, which also compensates for oversleeping. */
 #define CREDIT_NS (5ULL * MS_NS)
 
-/* A budget is spent up to a point in time. */
+/* A rate limit. The budget has been used up to the time spent_ns. */
 struct limit {
     uint64_t per_s;
     uint64_t spent_ns;
@@ -90,7 +90,8 @@ static int on_setxattr(const char *path, const char *name, const char *value, si
 
     (void)path;
     (void)flags;
-    (void)snprintf(text, sizeof text, "%.*s", (int)size, value); /* A longer one is invalid. */
+    /* Valid values are never truncated. */
+    (void)snprintf(text, sizeof text, "%.*s", (int)size, value);
     second = strchr(text, ' ');
     if (strcmp(name, "user.limits") != 0 || second == NULL) {
         return -EINVAL;

@@ -15,12 +15,12 @@ import time
 from contextlib import ExitStack
 
 INTERVAL_S = 0.01
-SAVED_S = 0.2  # An idle process saves its share of at most this time.
+SAVED_S = 0.2  # An idle process accumulates credit for at most this long.
 
 
 class Process:
     def __init__(self, pid: int, share: float) -> None:
-        self._descriptor = os.pidfd_open(pid)  # Unlike the pid, it never names another process.
+        self._descriptor = os.pidfd_open(pid)  # Unlike a pid, a pidfd is never reused.
         self._clock = (~pid << 3) | 2  # What clock_getcpuclockid() returns on Linux.
         self._share = share
         self._credit = 0.0
