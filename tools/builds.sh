@@ -4,17 +4,18 @@
 
 # "tools/dev build" and "test" share this directory, so that the product is compiled once. Both lock it while they build.
 shared_build=$top/build
-# Without --full, they accept warnings, because a newer compiler may have new ones. They append their messages to this file.
+# Without --full, these builds do not treat warnings as errors, because a newer compiler may add some. They append the
+# compiler's output to this file.
 unchecked_messages=$shared_build/without-werror.out
 
-# Set "optimized", "quick" and "clang" to arguments of configure, for the programs that are installed now.
+# Set the arrays "optimized", "quick" and "clang" to configure arguments that suit the installed tools.
 choose_compilers() {
     local ccache='' linker='' name
     if command -v ccache >/dev/null; then
         ccache='ccache '
-        export CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1 # The second spares a miss the separate run of the preprocessor.
+        export CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1 # Depend mode saves a preprocessor run on a cache miss.
     fi
-    # Hundreds of programs are linked. The last one of these that is installed is the fastest.
+    # Hundreds of programs are linked, so use the fastest installed linker. The list goes from slower to faster.
     for name in gold lld; do
         ! command -v "ld.$name" >/dev/null || linker=-fuse-ld=$name
     done

@@ -48,7 +48,7 @@ function readPage(file) {
 
     for (const [i, block] of blocks.entries()) {
         const tokens = block.children ?? [block];
-        line = block.map ? block.map[0] + 1 : line; // A table's cell has the line of its row.
+        line = block.map ? block.map[0] + 1 : line; // A table cell has no map, so it keeps its row's line.
         if (blocks[i - 1]?.type === 'heading_open') {
             const words = tokens.filter((token) => token.type === 'text' || token.type === 'code_inline');
             anchors.add(slugger.slug(words.map((token) => token.content).join('')));
@@ -76,7 +76,7 @@ function readReferences(file) {
 }
 
 /**
- * A reference is relative to the top, or to the package that contains the file.
+ * Finds the folder that a reference is relative to: the package that contains the file, or the top of the tree.
  * @param {string} file
  * @param {string} target
  * @returns {string}
@@ -94,9 +94,9 @@ const problems = [];
 
 /**
  * @param {string} file
- * @param {string} folder What the link is relative to.
+ * @param {string} folder The folder that the link is relative to.
  * @param {Link} link
- * @returns {string} The file that it leads to.
+ * @returns {string} The file that the link points to.
  */
 function follow(file, folder, { line, target }) {
     const [path, anchor] = target.split('#');

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Docker or Podman, for the scripts that source this file. Like tools/dev, they run on the host, so they use only what
-# macOS has: bash 3.2 and POSIX tools.
+# Docker and Podman helpers for the scripts that source this file. Like tools/dev, those run on the host, so they may
+# use only what macOS has: bash 3.2 and POSIX tools.
 # shellcheck disable=SC2034 # Those scripts use the variables.
 
 top=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)
@@ -17,13 +17,13 @@ works() { "$@" >/dev/null 2>&1; }
 # Set $compose to the Compose command of $engine.
 find_compose() {
     for compose in "$engine compose" "$engine-compose"; do
-        # shellcheck disable=SC2086 # One or two words.
+        # shellcheck disable=SC2086 # $compose has one or two words.
         ! works $compose version || return 0
     done
     return 1
 }
 
-# find_engine [--compose]: set $engine to the first one that runs.
+# find_engine [--compose]: set $engine to docker or podman, whichever works first.
 find_engine() {
     local problem=''
     for engine in docker podman; do
@@ -45,7 +45,7 @@ find_engine() {
 # build_image NAME FLAG...
 build_image() {
     say "Building the image $1. This takes a few minutes the first time."
-    # Podman's default format has no health check.
+    # Podman's default image format does not support health checks.
     (cd "$top" && BUILDAH_FORMAT=docker $engine build -f deploy/Containerfile -t "$@" . >&2) ||
         die "Could not build the image $1."
 }

@@ -2,12 +2,12 @@
 # How "tools/dev test --full=coverage" finds the executed lines. Sourced by tools/run-tests, not run.
 # shellcheck disable=SC2154 # That script sets the variables.
 
-# A counter is one byte that says whether its code has run, which LLVM supports since version 19. Counters that add up must
-# be atomic when processes share them, and then the tests take about eight times as long.
+# Use single-byte counters (LLVM 19 or later), which only record whether code has run. Incrementing counters must be
+# atomic when processes share them, which makes the tests about eight times slower.
 llvm=19
 
-# Tests start nodes as other users and without their environment, so the programs contain the name of a directory that all
-# can write. With %c, the counters are mapped to their file, and survive SIGKILL.
+# Tests start nodes as other users and with an empty environment, so the path of a world-writable directory is compiled
+# into the programs. With %c, the counters are memory-mapped to their file, and survive SIGKILL.
 profiles=${TMPDIR:-/tmp}/holdfast-profiles-$(id -u)-$(cksum <<<"$top" | cut -d ' ' -f 1)
 
 configure_coverage() {
@@ -26,7 +26,7 @@ clear_profiles() {
     chmod 666 "$profiles"/*
 }
 
-# The table of the top folders, from a report in the format of lcov.
+# Read an lcov report, and print a table of the coverage of each top-level folder.
 sum_lines() {
     printf '\n| folder | lines | executed | coverage |\n| --- | --- | --- | --- |\n'
     awk -F '[:,]' -v prefix="SF:$(realpath "$top")/" '
@@ -41,7 +41,7 @@ sum_lines() {
 }
 
 report_coverage() {
-    # The unit tests link the same objects as these programs, so their counts apply to them too.
+    # The unit tests link the same objects as these programs, so the tests' counts are included.
     local inputs=("$main/holdfastd" -object "$main/holdfast" -object "$main/holdfast-bench"
         -instr-profile "$main/merged.profdata" -ignore-filename-regex llhttp)
     rm -rf "$main/lines"

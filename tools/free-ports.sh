@@ -1,18 +1,19 @@
 #!/usr/bin/env bash
-# Ports that nobody listens on; for scripts, which read this file.
+# Find and reserve free TCP ports for scripts. Sourced, not run.
 
-# Is nothing listening on port $1? The kernel's tables say so (0A: listening); a connection would disturb
-# whoever does.
+# True if nothing listens on port $1. Reads the kernel's socket tables (state 0A is LISTEN), because a test connection
+# would disturb the listener.
 port_is_free() {
     local port
     port=$(printf '%04X' "$1")
     ! grep -qsE "^ *[0-9]+: [0-9A-F]+:$port [0-9A-F]+:0000 0A " /proc/net/tcp /proc/net/tcp6
 }
 
-# Print the port $1 if no other test has claimed it. As in tests/lib/base/ports.c, the claim is the name of an
-# abstract socket. A child keeps that until nobody reads its output any more. Every Debian has this Perl.
+# Claim port $1 and print it, or print an empty line if another test has claimed it. As in tests/lib/base/ports.c, the
+# claim is the name of an abstract socket. A child process holds it until the reader of its output closes the pipe.
+# Every Debian system has this much of Perl.
 claim_port() {
-    # shellcheck disable=SC2016 # For Perl.
+    # shellcheck disable=SC2016 # Perl expands these variables.
     exec perl -MSocket -e '
         socket(my $claim, AF_UNIX, SOCK_STREAM, 0) or die "socket: $!";
         $| = 1;
@@ -40,7 +41,7 @@ reserve() {
 take_port() {
     local claimed_port='' claim
     while :; do
-        exec {claim}< <(claim_port $((10240 + RANDOM % 22000))) # Below those that connections get.
+        exec {claim}< <(claim_port $((10240 + RANDOM % 22000))) # Below the ephemeral port range.
         read -r claimed_port <&"$claim" || return 1
         [ -z "$claimed_port" ] || ! port_is_free "$claimed_port" || break
         exec {claim}<&-

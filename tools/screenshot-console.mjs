@@ -1,5 +1,5 @@
-// Makes the README's picture of the console: starts three nodes, gives them work for some minutes, and kills the
-// leader once. It needs what "tools/dev setup --full=default" installs, and pngquant, which makes the file small.
+// Creates the README's screenshot of the console: starts three nodes, loads them for some minutes, and kills the leader
+// once. It needs the packages of "tools/dev setup --full=default", and pngquant to shrink the file.
 //
 // usage: HOLDFASTD=build/holdfastd node tools/screenshot-console.mjs docs/console.png [MINUTES]
 import { execFileSync } from 'node:child_process'

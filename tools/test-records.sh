@@ -4,16 +4,17 @@
 
 all_parts='default sanitizers races lint distcheck sim mutations fuzz deploy faults clients interop manual'
 commit=  # The commit under test, once its record is open.
-pending= # While a run is recorded: a directory for each part, with a file for each check that has not passed yet.
+pending= # Set while a run is recorded. It has a directory per part, with a file for each check yet to pass.
 
-# Results are lines in the files of this directory, which only grow: "PART passed COMMIT" and "PART failed NAME". A file is named
-# after a commit, or after a hash of all paths except those that some parts ignore. A pass in such a file holds for every commit
-# that differs only in the ignored paths. The lists name what to ignore, so that a forgotten path only causes another run.
+# The directory of results. Its files are append-only, with lines "PART passed COMMIT" and "PART failed NAME". A file is
+# named after a commit, or after a hash of all source files except those that some parts ignore. A pass in the second
+# kind holds for every commit that differs only in ignored paths. The lists below name the paths to ignore, so that a
+# forgotten path only causes another run.
 records=
-declare -A file_of=() # By part: the name of the file that has its pass.
+declare -A file_of=() # For each part, the name of the file that records its passes.
 
-# Some tests read pages, but CI runs those on the release's own commit. docs/compatibility.md lists the releases to test, so it
-# is never ignored.
+# Markdown is ignored although some tests read it, because CI runs those on the release's own commit.
+# docs/compatibility.md lists the releases to test, so it is never ignored.
 ignored_by_all='.*\.md$|tests/(manual|deploy|interop)/|tools/release$|tools/compare/(modes|lib|report|turns)/'
 ignored_by_all+='|tools/compare/bench-(compare|recovery)$|tests/unit/tools/(test_bench_all$|bench_outputs/)'
 ignored_by_core='(clients/(typescript|python/(src|docs|tests))|docs/internals|examples|tests/console)/|clients/Makefile\.inc$'
@@ -21,8 +22,8 @@ ignored_by_clients='tests/(unit|sim|fuzz|faults|cluster)/'
 never_ignored=(docs/compatibility.md clients/python/tests/launcher.py)
 
 core_parts='sanitizers races sim mutations fuzz'
-# These parts read no page, so their failures also last as long as their hash. Any other failure is recorded for the commit,
-# because a corrected page must be able to clear it.
+# These parts read no Markdown, so their failures are recorded under the hash, like their passes. Other failures are
+# recorded for the commit, because a corrected page must be able to clear them.
 parts_without_pages='races sim mutations fuzz'
 
 # Root may run the tests in another user's clone.
@@ -35,7 +36,7 @@ clean_commit() {
         git_here rev-parse --verify -q HEAD
 }
 
-# share_record PARTS [PATTERN]: name the file of these parts after all paths that match neither the pattern nor ignored_by_all.
+# share_record PARTS [PATTERN]: record these parts under a hash of all files except PATTERN and ignored_by_all.
 share_record() {
     local part hash
     hash=$({
@@ -45,7 +46,7 @@ share_record() {
     for part in $1; do file_of[$part]=paths-$hash; done
 }
 
-# open_record: fails unless the source is a commit. The files are in Git's directory, which "tools/dev clean" keeps.
+# open_record: fails on uncommitted changes. The records are in Git's directory, which "tools/dev clean" keeps.
 open_record() {
     commit=$(clean_commit) || return 1
     records=$(cd "$top" && realpath "$(git_here rev-parse --git-common-dir)")/holdfast-tests
@@ -54,11 +55,11 @@ open_record() {
     share_record clients "$ignored_by_clients"
 }
 
-# passes_of PART, failures_of PART: the file that has them.
+# passes_of PART, failures_of PART: print the path of the file that records the part's passes or failures.
 passes_of() { echo "$records/${file_of[$1]:-$commit}"; }
 failures_of() { if [[ " $parts_without_pages " == *" $1 "* ]]; then passes_of "$1"; else echo "$records/$commit"; fi; }
 
-# passed_on PART: the commit of its last pass that holds for this one, if there is any.
+# passed_on PART: print the commit of the part's last pass that is valid for the current commit, if any.
 passed_on() { grep -s "^$1 passed " "$(passes_of "$1")" | tail -n 1 | cut -d ' ' -f 3 || true; }
 
 # status_of PART: "failed", "passed" or "missing". A later pass does not undo a failure.
@@ -100,13 +101,13 @@ describe_record() {
 # Each part is recorded as soon as its result is certain, so an interruption loses no pass and hides no failure.
 # The background jobs of tools/run-tests also call these functions, so their state is in files.
 
-# The variables in the environment that change what the tests cover. More rounds are welcome.
+# Print the environment variables that change what the tests cover. Any number of rounds from 1 up is allowed.
 changed_settings() {
     compgen -e | grep -xE 'SKIP_RELEASE_TESTS|TIDY_SINCE|FUZZ_SECONDS|SIM_(FROM|SEEDS|NEW_SEEDS)|MUTATION_SEEDS|HOLDFAST_(TEST_SEED|PLATFORM_.*|STATE_MB|ARCHIVE_.*)' || true
     [[ $HOLDFAST_TEST_ROUNDS =~ ^[1-9][0-9]*$ ]] || echo HOLDFAST_TEST_ROUNDS
 }
 
-# Each part also expects "all", which passes once its last check is known.
+# Start recording, if possible. Each part expects an extra check "all", which passes once all its checks are registered.
 begin_record() {
     local obstacle part left=' '
     obstacle=$(changed_settings | paste -sd ,)
@@ -131,19 +132,19 @@ begin_record() {
     parts=$left
 }
 
-# expect PART CHECK: the part cannot pass before this check has.
+# expect PART CHECK: register a check that must pass before the part can pass.
 expect() {
     [ -n "$pending" ] || return 0
     mkdir -p "$pending/$1"
     : >"$pending/$1/${2//\//:}"
 }
 
-# record_pass PART CHECK [OUTPUT]: a check whose output says that some of it did not run stays pending.
+# record_pass PART CHECK [OUTPUT]: if OUTPUT says that some tests were NOT RUN, the check stays pending.
 record_pass() {
     [[ -n $pending && -e $pending/$1/${2//\//:} ]] || return 0
     ! grep -qaE '(\*\*\*|^lint:) NOT RUN' "${3:-/dev/null}" || return 0
     rm "$pending/$1/${2//\//:}"
-    rmdir "$pending/$1" 2>/dev/null || return 0 # Others are pending.
+    rmdir "$pending/$1" 2>/dev/null || return 0 # Other checks of the part are still pending.
     if [ "$(clean_commit)" = "$commit" ]; then
         echo "$1 passed $commit" >>"$(passes_of "$1")"
     else

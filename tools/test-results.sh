@@ -5,28 +5,28 @@
 passed=0
 failed=0
 skipped=0
-reasons=   # Of the failures.
+reasons=   # The descriptions of all failures, for the summary.
 durations= # A line for each program or command: seconds, seconds of CPU time, part, name.
-omitted=   # A line for each that did not run: why, part, name.
+omitted=   # A line for each program that did not run, or not completely: reason, part, name.
 
 not_run_line='(^|\*\*\* |^lint: )NOT RUN'
 
 say() { printf '%4d s  %s\n' "$SECONDS" "$*" >&2; }
 
-# The time of booting by the system clock. It changes only when that clock is set.
+# The boot time according to the system clock. It changes only when that clock is set.
 boot_time() { echo $(($(date +%s) - $(cut -d . -f 1 /proc/uptime))); }
 first_boot_time=$(boot_time)
 
 without_noise() { grep -avE '^([0-9]{4}-|  (CC|CCLD|AR) |took |$)' "$1" || true; }
 
-# remember NAME OUTPUT: why it failed, for the summary: what the failed tests say, or else the last lines.
+# remember NAME OUTPUT: add the cause of a failure to the summary: the failed tests' messages, or else the last lines.
 remember() {
     local why
     why=$(awk '/^\[ +(ERROR|LINE|FAILED) +\]/ && !/listed below/ && !seen[$0]++ && ++n <= 20' "$2")
     reasons+="$1"$'\n'"${why:-$(without_noise "$2" | tail -n 5)}"$'\n'
 }
 
-# omit WHY PART NAME: the reason is "release" or "machine".
+# omit WHY PART NAME: note a test that did not run. WHY is "release" or "machine".
 omit() { omitted+="$*"$'\n'; }
 
 # fail_because NAME REASON
@@ -35,8 +35,9 @@ fail_because() {
     reasons+="$1"$'\n'"$2"$'\n'
 }
 
-# count_skips PART NAME OUTPUT [1]: the tests in this output that did not run; with 1, the whole program did not. If ALLOWED_SKIPS
-# is set, that is a failure. A line "NAME NUMBER REASON" in that file allows a program to skip up to this number of its tests.
+# count_skips PART NAME OUTPUT [1]: count the skipped tests in OUTPUT; 1 means that the whole program was skipped. If
+# ALLOWED_SKIPS is set, skips are failures, except that a line "NAME NUMBER REASON" in that file allows a program to
+# skip up to NUMBER of its tests.
 count_skips() {
     local n n_lines allowed
     n=$(tests_that 'SKIPPED ' "$3")
@@ -56,7 +57,7 @@ duration_in() {
     grep -a '^took .*CPU' "$1" | tr , . | LC_ALL=C awk '{ seconds = $2; cpu = $5 + $8 } END { print seconds + 0, cpu + 0 }' || true
 }
 
-# count PART NAME STATUS OUTPUT: one check, which ended with this status and wrote to this file.
+# count PART NAME STATUS OUTPUT: count one check, given its exit status and its output file.
 count() {
     durations+="$(duration_in "$4") $1 $2"$'\n'
     if [ "$3" -eq 0 ]; then
@@ -73,10 +74,10 @@ count() {
     fi
 }
 
-# How many tests have the result $1 in the output $2 of their program?
+# Print the number of tests with the result $1 in the log file $2.
 tests_that() { sed -n "s/^\[  $1\] \([0-9]*\) test.*/\1/p" "$2" | awk '{s += $1} END {print s + 0}'; }
 
-# count_program PART DIRECTORY PROGRAM RESULT: its tests. A program that broke off is one failed test.
+# count_program PART DIRECTORY PROGRAM RESULT: count the program's tests. A crash counts as one failed test.
 count_program() {
     local log=$2/$3.log n n_passed
     n_passed=$(tests_that 'PASSED  ' "$log")
@@ -98,7 +99,7 @@ count_program() {
     esac
 }
 
-# count_recorded PART: one that an earlier run has finished for this commit counts as one test.
+# count_recorded PART: count a part that an earlier run has finished for this commit as one test.
 count_recorded() {
     if [ "$(status_of "$1")" = passed ]; then
         passed=$((passed + 1))
@@ -127,7 +128,7 @@ list_durations() {
         <<<"$durations"
 }
 
-# This happens when a virtual machine resumes. Cluster time follows slowly, so it then differs from the tests' clock.
+# The clock jumps when a virtual machine resumes. Cluster time follows slowly, so it then differs from the tests' clock.
 report_clock_jump() {
     local jump=$(($(boot_time) - first_boot_time))
     [ "${jump#-}" -le 2 ] ||
