@@ -57,8 +57,9 @@ Chain = list[BaseException]
 
 
 def _cause_of(error: BaseException) -> BaseException | None:
-    """Returns the cause. Ignores `__context__`, which also links a bug in an `except` block.
+    """Returns the error's explicit cause.
 
+    Ignores `__context__`, which would link a bug in an `except` block to the error being handled.
     httpcore, Requests and urllib set no `__cause__`, but pass the cause as an argument.
     """
     arguments = (each for each in error.args if isinstance(each, BaseException))

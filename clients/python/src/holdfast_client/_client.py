@@ -185,7 +185,7 @@ class _RunningTask(TaskRow):
 
     @property
     def effects(self) -> Operations:
-        """Operations that commit atomically with the task's completion."""
+        """Operations that commit atomically with the end of the task, or not at all."""
         return self._run.effects
 
     @property

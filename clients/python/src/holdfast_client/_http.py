@@ -30,7 +30,7 @@ class TimeLimits:
     """Extra time allowed between the last byte sent and the response headers."""
     deadline: float = math.inf
     patience_ms: Callable[[], float] = lambda: 0
-    """Returns how long to wait for a slow cluster. Overrides `silence_ms` if it is longer."""
+    """Returns how long to wait for a slow cluster. The longer of this and `silence_ms` applies."""
 
     def _end_after(self, began: float) -> float:
         return min(began + max(self.silence_ms, self.patience_ms()), self.deadline)

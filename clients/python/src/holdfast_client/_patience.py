@@ -59,4 +59,4 @@ class Affinity:
     most_patience_ms: float
     """Caps the wait for a slow node, so that enough of the TTL is left to try another."""
     index: int | None = None
-    """The endpoint. None if the last attempt failed or took longer than `most_patience_ms`."""
+    """The endpoint's index. None if the last attempt failed or exceeded `most_patience_ms`."""

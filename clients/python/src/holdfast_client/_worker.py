@@ -45,7 +45,10 @@ class Worker:
         self._is_closed = False
 
     def run(self) -> None:
-        """Blocks until closed. SIGTERM or SIGINT closes it; a second one ends the grace period."""
+        """Blocks until the worker is closed.
+
+        SIGTERM or SIGINT closes the worker, and a second signal ends the grace period.
+        """
         # An atomic counter: a second signal can interrupt the first one's handler.
         signals = itertools.count()
         with handling_signals(lambda: self.close(at_once=next(signals) > 0 or self._is_closed)):
@@ -62,7 +65,10 @@ class Worker:
             serving.result()
 
     async def serve(self) -> None:
-        """Runs until closed. Cancellation closes it; a second one ends the grace period."""
+        """Returns when the worker is closed.
+
+        Cancelling this call closes the worker, and a second cancellation ends the grace period.
+        """
         cancellation = None
         with self._started() as future:
             serving = asyncio.wrap_future(future)
