@@ -60,7 +60,7 @@ def _attempts(
             if isinstance(outcome := _attempt(state, operation, turn), Reply):
                 return outcome
             if outcome.may_be_value and (key := operation.item_key) is not None:
-                # Fall back to a batch read. A gateway may allow only GET, so ignore its failure.
+                # Fall back to a batch read (a POST). Ignore its errors: a gateway may forbid POST.
                 second = _attempt(state, read_items([key]), turn)
                 if isinstance(second, Reply) and names_item(second.body, key):
                     return ItemsReply(second.status, second.headers, second.body)

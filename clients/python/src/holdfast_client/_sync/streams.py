@@ -72,7 +72,8 @@ def batches(
     """Yields the frames that have arrived together, and None when a connection has ended."""
     attempts = Attempts(cluster, read(path))
     last_id = None
-    knows_query = True  # Early nodes (format 2) accept only the header, which proxies may drop.
+    # Proxies may drop Last-Event-ID, so also send it in the query. Nodes of format 2 reject that.
+    knows_query = True
     knows_heartbeat = True  # Nodes up to 0.6.0 reject `heartbeat_ms`.
     silence = SilenceLimit()
     while True:
