@@ -33,9 +33,9 @@ def _resource_of(operation: Operation) -> str:
 
 
 def _is_exclusive(operation: Operation) -> bool:
-    """Whether the operation may depend on its resource's revision, and so cannot share it.
+    """True if no other commit in the same transaction may touch the operation's resource.
 
-    Only unconditional appends, additions, touches and new tasks do not.
+    Only unconditional appends, additions, touches and new tasks are independent of its revision.
     """
     is_plain_post = operation.method == "POST" and not operation.headers
     return not is_plain_post or operation.path.startswith("tasks/")

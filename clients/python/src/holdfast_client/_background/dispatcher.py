@@ -35,7 +35,10 @@ STUCK_AFTER_S = {"lost": 5, "cancelled": 30, "ended": GRACE_S}
 
 
 class Dispatcher:
-    """Can serve only once. All methods except _post_return() run in the background thread."""
+    """Runs one worker. serve() may be called only once.
+
+    Handlers' threads call _post_return() and _is_leaving(). The rest runs in the background thread.
+    """
 
     def __init__(
         self, cluster: Cluster, settings: WorkerSettings, handlers: LoopHandlers | ThreadHandlers

@@ -64,7 +64,7 @@ class Order:
             self._known = count
 
     def begin_call(self, name: str) -> None:
-        """Suspends PATIENCE_MS until end_call(): the step may wait for a failure to be stored."""
+        """Pauses the PATIENCE_MS timer until end_call(): the step may await a failure's commit."""
         with self._mutex:
             self._calls.add(name)
             if self._current is not None and self._current.thread_id == threading.get_ident():
@@ -109,7 +109,7 @@ class Order:
                 self._known_later.remove(self._known)
 
     def skip(self, seq: int) -> None:
-        """Stops waiting for the handler to ask for this record, as for a call that runs alone."""
+        """Marks the record as asked for, so that later outcomes no longer wait for it."""
         with self._mutex:
             self._unasked.pop(seq, None)
 

@@ -76,7 +76,7 @@ class Registration:
         self._settings = owner.settings
         self._path = f"agents/{owner.settings.agent_id}/instances/{name}"
         self._capacity = capacity
-        # A quarter of the lease, because the poll itself waits for up to a third.
+        # Give a slow node only a quarter of the lease: the long poll itself takes up to a third.
         self._affinity = Affinity(owner.settings.ttl_ms / 4)
         # Runs by task id, until their outcomes are acknowledged.
         self._holding: dict[str, Run] = {}

@@ -91,8 +91,7 @@ class Steps:
         self._turns: dict[str, Turn] = {}
         self._children: list[ChildOutcome] | None = None
         self._retried: list[BaseException] = []  # Errors of steps that have attempts left.
-        # True once steps have overlapped. `attempt` then no longer counts any single step's
-        # failures.
+        # True once steps have overlapped. `attempt` then no longer counts one step's failures.
         self._has_branched = False
         self._has_reported_order = False
         self._unstored: list[StepFailed] = []
