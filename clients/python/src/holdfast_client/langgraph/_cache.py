@@ -8,8 +8,7 @@ MOST_HASHED_BYTES = 16 << 20
 
 class Cache:
     def __init__(self, size: int) -> None:
-        # Where each channel's last value ends in its chain, by the key prefix of the channel's
-        # values.
+        # Where each channel's last value ends in its chain, by the key prefix of its values.
         self.ends = Recent[ChainEnd](size)
         # By digest: the last values of the most active channels.
         self.hashed = Recent[Hashed](MOST_HASHED_BYTES, lambda hashed: len(hashed.middle))

@@ -42,7 +42,7 @@ class CheckpointRecord(TypedDict):
 class RunRecord(TypedDict):
     """The state of the thread when the task's first attempt began."""
 
-    base: str  # The id of the newest checkpoint, or "" if there was none.
+    base: str  # The id of the newest checkpoint, or "" if there was none or this run wrote it.
     open: list[str]  # The ids of that checkpoint's open interrupts.
     answered: list[str]  # The ids of the open interrupts that the task answers.
 

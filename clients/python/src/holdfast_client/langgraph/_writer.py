@@ -80,8 +80,7 @@ class Writer:
             for i, (channel, value) in enumerate(writes)
         ]
         # LangGraph treats a task with any ordinary write as finished, so those writes share one
-        # item. Each special write, such as an error or interrupt, replaces the previous one of its
-        # kind.
+        # item. A special write, such as an error or interrupt, replaces the last one of its kind.
         ordinary = [dump for dump in dumps if dump.position >= 0]
         special = {dump.channel: [dump] for dump in dumps if dump.position < 0}
         if self._attempt is not None and ERROR in special and not ordinary:
@@ -147,7 +146,7 @@ class Writer:
             self._cache.ends.set(prefix, end)
 
     def _write(self, first: list[Write], last: list[Write]) -> Plan[None]:
-        """Commits the writes. If the config has no user, as in a snapshot's, uses the thread's."""
+        """Commits the writes, as the thread's user if the config (e.g. a snapshot's) has none."""
         if not last:
             return
         entry = self._keys.entry
