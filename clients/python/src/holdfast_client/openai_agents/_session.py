@@ -77,7 +77,7 @@ class HoldfastSession:
         return session
 
     async def get_items(self, limit: int | None = None) -> list[TResponseInputItem]:
-        """Returns the items, oldest first: all, or the last `limit` (default: the settings')."""
+        """Returns the last `limit` items, oldest first. Default: the settings' limit, or all."""
         if limit is None and self.session_settings is not None:
             limit = self.session_settings.limit
         check.keywords({"limit": limit}, LIMIT)
