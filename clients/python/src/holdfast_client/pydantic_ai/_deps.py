@@ -32,7 +32,7 @@ def _attributes(value: Any) -> dict[str, Any]:
 
 
 def _members(value: Any, is_root: bool) -> Collection[Any] | None:
-    """The members of plain data. None for objects such as pools and locks, which always change."""
+    """The members of plain data. None for objects like pools or locks, which other tasks alter."""
     if isinstance(value, dict | list | tuple | deque | set | frozenset):
         return value
     if isinstance(value, (*_PLAIN, type, AbstractAgent, Model)):  # Agents are dataclasses too.

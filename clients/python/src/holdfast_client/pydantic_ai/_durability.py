@@ -174,8 +174,8 @@ async def _execute(
             value = await body()
     except Exception as error:
         is_of_model = isinstance(error, ai.ModelAPIError | ai.FallbackExceptionGroup)
-        # Flag only a model call's errors as an outage. Waiting would repeat a tool, even one that
-        # called a model. A streamed call's other errors may come from the event handler.
+        # Never flag a tool's error as an outage, even if it called a model: each retry would repeat
+        # the tool. In a streamed call, flag only API errors: others may be from the event handler.
         is_model_call = isinstance(operation, MODEL_OPERATIONS)
         if is_of_model or engine.is_non_retryable(error):
             failure = as_failure(error)
@@ -298,8 +298,7 @@ class HoldfastDurability(engine.BaseDurabilityCapability[Any]):
         _steps_of_tool.get([]).extend(steps)
         if self.in_durable_context:
             _usage.note_tool_call(ctx)
-        # Pydantic AI's own tools, such as the one that loads a capability, must run again in a
-        # replay.
+        # A replay must rerun Pydantic AI's own tools, such as the one that loads a capability.
         is_own = tool_def.tool_kind is not None
         is_expected = is_own or steps or not self.records(tool_def, call.tool_call_id)
         if not is_expected and tool_def.name not in self._reported_tools:

@@ -31,7 +31,7 @@ def fingerprint_of(messages: Sequence[ModelMessage]) -> str:
 
 
 def _short(text: str, most: int) -> str:
-    """Hashes long or non-ASCII text: step names have 128 bytes, and models choose any call id."""
+    """Hashes long or non-ASCII text, such as a model's call id, to fit a 128-byte step name."""
     is_plain = re.fullmatch(rf"[ -~]{{1,{most}}}", text)
     return text if is_plain else hashlib.sha256(text.encode(errors="replace")).hexdigest()[:32]
 

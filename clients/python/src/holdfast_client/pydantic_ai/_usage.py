@@ -104,7 +104,10 @@ def measuring(ctx: RunContext[Any]) -> Iterator[dict[str, Any]]:
 
 @contextmanager
 def measuring_output(ctx: RunContext[Any]) -> Iterator[dict[str, Any]]:
-    """Measures an output function, which gets another `ctx`, as the usage that no tool added."""
+    """Measures an output function's usage.
+
+    The function gets a different `ctx`, so it is charged all usage that no parallel tool has added.
+    """
     shared, members = ctx.usage, dict[str, Any]()
     outputs = _outputs.setdefault(id(vars(shared)), _Outputs(copy.deepcopy(shared)))
     outputs.count += 1
