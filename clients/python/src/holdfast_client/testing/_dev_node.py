@@ -43,7 +43,7 @@ class DevNode:
                     stdout=subprocess.PIPE,
                     stderr=log,
                     text=True,
-                    # So the node can clean up if the runner's group is killed.
+                    # Lets the node clean up if the test runner's process group is killed.
                     start_new_session=True,
                 )
             except OSError as error:
