@@ -84,7 +84,7 @@ class Holdfast:
         node = self._node
         with node.running(None, "--archive=none", f"--initial-cluster=n1={node.peer_address}"):
             fill(node.api, self.history, size_bytes)
-            # Aging keeps this number of sessions.
+            # Aging replaces sessions, so the same number is left afterwards.
             self.n_sessions_before_aging = len(self.history.ids)
             if is_aged:
                 say("aging")
@@ -266,7 +266,7 @@ class Holdfast:
 
     @contextlib.contextmanager
     def steady_turns(self) -> Iterator[list[Turn]]:
-        # Not on a throttled volume.
+        # Keep the log off the throttled volumes.
         output = self._model.machines[0].volume.path.with_name("turns.log")
         command: Command = [
             self._model.build / "holdfast-bench",
