@@ -66,8 +66,7 @@ load_etcd() {
     sed -nE 's,(.*[ :]|)([0-9.]+)/s p50 ([0-9.]+) ms p99 ([0-9.]+) ms.*,\2 \3 \4,p' <<<"$line"
 }
 
-# measure SYSTEM WORKLOAD CLIENTS FILE [FLAG...]: append "RATE P50 P99" and the counters of effort() per request to
-# FILE.
+# measure SYSTEM WORKLOAD CLIENTS FILE [FLAG...]: append "RATE P50 P99" and effort() per request to FILE.
 measure() {
     local result before after
     "load_$1" "$2" "$3" 1 "${@:5}" >/dev/null
@@ -79,8 +78,7 @@ measure() {
         <<<"$result $before $after" >>"$4"
 }
 
-# limit CONTROLLER V1_FILE V2_FILE VALUE: set a cgroup limit. Each node has its own cgroup, so they do not share the
-# limit.
+# limit CONTROLLER V1_FILE V2_FILE VALUE: set a limit in a separate cgroup for each node, so it is not shared.
 limit() {
     local node group root=/sys/fs/cgroup file=$3
     [ ! -d "$root/$1" ] || root=$root/$1 file=$2
