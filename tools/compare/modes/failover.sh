@@ -8,7 +8,7 @@
 # How the leader fails: KILL ends its process, and STOP looks to the other nodes like a dead machine.
 declare -A endings=([KILL]='its process is killed' [STOP]='it stands still, as if its machine were gone')
 failover_seconds=2.3 # How long the writer runs. The leader fails after one second.
-kills_per_cluster=10 # After this many, the next system is measured.
+kills_per_cluster=10 # Failovers per signal before the next system is measured.
 
 # Send signal $1 to node $2. Unless the signal is STOP, wait for the process to exit.
 end_node() {

@@ -121,7 +121,7 @@ fill_postgres() {
     stop_turns_postgres
 }
 
-# Runs exec, so call this in the background.
+# This replaces the shell with pgbench, so call it in the background.
 pgbench_turns() {
     postgres_program pgbench -h 127.0.0.1 -p "$postgres_port" -U bench -n -M prepared "$@" postgres >>"$work/pgbench.log" 2>&1
 }
@@ -217,8 +217,8 @@ measure_row() {
     say "${row_titles[row]}, $((8 * row_sessions[row])) events: $(tail -n 1 "$work/row$row.figures")"
 }
 
-# Print column $1 of $row with $2 decimals and the unit $3. Add its ratio to the first row, unless that has a value <=
-# 0.
+# Print column $1 of $row with $2 decimals and the unit $3. Add its ratio to the first row, if all values of that row
+# in this column are positive.
 turn_cell() {
     local own=$work/row$row.figures first=$work/row0.figures
     printf ' %s%s' "$(median_and_range "$own" "$1" "$2")" "${3:+ $3}"
