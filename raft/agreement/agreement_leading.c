@@ -50,8 +50,9 @@ void agreement_on_forward(struct agreement *agreement, uint64_t peer,
     (void)agreement->options.send(agreement->options.data, peer, &frame);
 }
 
-/* Resend recent refusals, which the old connection may have lost. Each direction has its own
- * connection, and the member resends a bundle only if its outgoing connection broke. */
+/* After reconnecting to @peer, resend the recent refusals of its bundles, which the old
+ * connection may have lost. The member would not notice that loss: each direction has its own
+ * connection, and it resends a bundle only if its outgoing one broke. */
 void agreement_repeat_refusals(struct agreement *agreement, uint64_t peer)
 {
     const struct proposer_origin *origin = proposer_last_origin(&agreement->proposer, peer);
@@ -62,7 +63,7 @@ void agreement_repeat_refusals(struct agreement *agreement, uint64_t peer)
                                                                .boot = origin->boot,
                                                                .sequence = origin->refused[i],
                                                                .refusal = REFUSAL_BUSY};
-        /* If this fails, it is repeated on the next connection. */
+        /* If this send fails, the refusal is repeated on the next connection. */
         (void)agreement->options.send(agreement->options.data, peer, &frame);
     }
 }
@@ -147,8 +148,9 @@ static bool propose_one(struct agreement *agreement)
     return true;
 }
 
-/* Limits the committed entries that await execution. An entry stops counting as in flight once
- * it is committed, so that the leader's own flushes do not delay other nodes' clients. */
+/* True if so many committed entries await execution that the leader must stop proposing. They do
+ * not count toward the limit on entries in flight, because the leader's own flushes would then
+ * delay other nodes' clients. */
 static bool is_executor_full(const struct agreement *agreement)
 {
     if (MUTATION(leader_never_waits)) {
@@ -158,18 +160,20 @@ static bool is_executor_full(const struct agreement *agreement)
            agreement->options.unexecuted_bytes;
 }
 
-/* The first entry of a cluster records whether requests need a token (begins_closed). So the
- * leader must wait until it knows whether that entry exists already. */
+/* False if the leader must not propose yet. With begins_closed, the cluster's first entry must
+ * record that requests need a token, so the leader has to know whether that entry exists. */
 static bool knows_genesis(const struct agreement *agreement)
 {
     return !agreement->options.begins_closed || agreement->has_genesis ||
            agreement->executed_index >= agreement->view.barrier_index;
 }
 
-/* A new leader proposes an entry at once, even an empty one. The outcome of bundles sent to
- * earlier leaders is unknown until an entry of this term commits, and libraft adds a barrier only
- * if it has uncommitted entries. The leader first waits until its entries from earlier terms are
- * committed: they may have later timestamps than it knows, and cluster time must not go back. */
+/* Propose the queued bundles as log entries.
+ *
+ * A new leader first waits until the entries of earlier terms are committed, because cluster time
+ * must not fall behind their timestamps. It then proposes an entry at once, even an empty one: the
+ * outcome of bundles sent to earlier leaders is unknown until an entry of this term commits, and
+ * libraft adds one itself (a barrier) only if it has uncommitted entries. */
 void agreement_propose(struct agreement *agreement)
 {
     struct proposer *proposer = &agreement->proposer;
@@ -187,8 +191,8 @@ void agreement_propose(struct agreement *agreement)
         if (proposer_gathers(proposer, agreement->now_ms) ||
             proposer_delays(proposer, backlog_delay_ms(&agreement->backlog, agreement->now_ms),
                             agreement->now_ms)) {
-            /* No timer is needed if an entry is in flight to a near majority: its commit wakes
-             * the loop. */
+            /* Request a timer for the end of the delay. None is needed if an entry is in flight
+             * and pipelining is off, because that entry's commit wakes the loop. */
             agreement->is_gathering = proposer->n_in_flight == 0 || proposer->interval_ms != 0;
             return;
         }

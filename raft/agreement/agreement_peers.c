@@ -7,9 +7,10 @@
 #include "storage/schema/feature.h"
 
 #define STATUS_PERIOD_MS 100u
-#define LEVEL_WAIT_MS    5000u  /* How long startup waits for the feature level to rise. */
-#define READY_LAG_MS     500u   /* A starting node becomes ready once it lags by at most this. */
-#define READY_WAIT_MS    60000u /* Limits that wait, so that overload cannot keep a node unready. */
+#define LEVEL_WAIT_MS    5000u /* How long startup waits for the feature level to rise. */
+#define READY_LAG_MS     500u  /* A starting node is not ready while it lags by more than this. */
+/* The longest wait for the lag to drop to READY_LAG_MS, so overload cannot keep a node unready. */
+#define READY_WAIT_MS 60000u
 
 /* --- Leader changes, and catching up after startup --- */
 
@@ -22,7 +23,8 @@ static void on_new_leader(struct agreement *agreement)
     handover_new_leader(&agreement->handover);
     agreement_time_new_leader(agreement);
     if (!agreement->has_caught_up) {
-        agreement->caught_up_index = 0; /* The new leader's log may end before the old target. */
+        /* Determine the catch-up target again, as the new leader's log may end before it. */
+        agreement->caught_up_index = 0;
     }
     if (view->state == SEAM_LEADER) {
         agreement->elected_ms = agreement->now_ms;
@@ -35,8 +37,9 @@ static void on_new_leader(struct agreement *agreement)
     }
 }
 
-/* A new cluster starts at the lowest feature level, and a restored one at its backup's level.
- * The leader raises the level as soon as it has heard from all members. */
+/* True if the leader is about to raise the feature level, which it does once it has heard from
+ * all members. This is usual at startup: a new cluster starts at the lowest level, and a restored
+ * one at its backup's level. */
 static bool is_level_about_to_rise(const struct agreement *agreement)
 {
     const struct agreement_options *options = &agreement->options;
@@ -82,7 +85,8 @@ static uint64_t index_to_catch_up(struct agreement *agreement)
     return leader->status.last_index;
 }
 
-/* True if so much was committed while this node caught up that its requests would still be slow. */
+/* True if this node still lags, because of entries that were committed while it caught up. Its
+ * requests would be slow, so it stays unready, for at most READY_WAIT_MS. */
 static bool is_still_behind(const struct agreement *agreement)
 {
     return lag_after_ms(&agreement->committed, agreement->executed_index, agreement->now_ms) >
@@ -90,9 +94,9 @@ static bool is_still_behind(const struct agreement *agreement)
            agreement->now_ms - agreement->caught_up_ms < READY_WAIT_MS;
 }
 
-/* A ready node must accept all requests, so wait for an imminent rise of the feature level. The
- * wait is limited, because a member that fails now blocks the rise, and must not keep others
- * unready. */
+/* Set has_caught_up once a starting node has executed enough of the log. Also wait for an
+ * imminent rise of the feature level, because a ready node must accept all requests. That wait is
+ * limited: a member that fails now blocks the rise, and must not keep others unready. */
 static void watch_catching_up(struct agreement *agreement)
 {
     if (agreement->caught_up_index == 0) {
@@ -149,7 +153,8 @@ void agreement_on_status(struct agreement *agreement, uint64_t peer,
 static void send_status(struct agreement *agreement)
 {
     const struct seam_view *view = &agreement->view;
-    /* Replaying a journal needs a feature level at which all members know FRAME_STATUS_STEPS. */
+    /* FRAME_STATUS_STEPS is safe to send: missing_steps is nonzero only during a journal replay,
+     * which requires a feature level at which all members know that frame. */
     struct frame frame = {.type = agreement->receiving.missing_steps > 0 ? FRAME_STATUS_STEPS
                                                                          : FRAME_STATUS};
 
@@ -177,8 +182,8 @@ static void send_status(struct agreement *agreement)
     }
 }
 
-/* Trust only a feature level that was reported after the last disconnect, because the member may
- * have been downgraded since. */
+/* True if member @id is connected and supports @feature_level. Only a level that it reported
+ * after the last disconnect counts, because it may have been downgraded in between. */
 bool agreement_peer_knows(struct agreement *agreement, uint64_t id, unsigned feature_level)
 {
     const struct roster_peer *peer = roster_find(&agreement->roster, id);
@@ -188,8 +193,8 @@ bool agreement_peer_knows(struct agreement *agreement, uint64_t id, unsigned fea
            peer->status.feature_level >= feature_level;
 }
 
-/* Send only to members that support the frame, because older versions would close the
- * connection. */
+/* Report this node's duties (struct member_duties), but only to members that support the frame.
+ * Older versions would close the connection. */
 static void send_duties(struct agreement *agreement)
 {
     struct frame frame = {.duties = agreement->duties};
@@ -249,7 +254,8 @@ void agreement_probe(struct agreement *agreement, uint64_t id)
     }
 }
 
-/* Base pipelining on round trips, not commit latency: a slow disk needs fewer entries, not more. */
+/* Set the intervals between pipelined batches of writes. They follow the round trips, not the
+ * commit latency, because a slow disk needs fewer entries, not more. */
 static void set_intervals(struct agreement *agreement)
 {
     const struct roster_peer *leader = roster_find(&agreement->roster, agreement->view.leader_id);

@@ -24,7 +24,8 @@ static void propose_due(struct agreement *agreement)
     if (agreement->options.take_due(agreement->options.data, &command)) {
         uint64_t sequence = agreement_propose_encoded(agreement, buffer_slice(&command));
 
-        /* If this bundle was refused (queue full), reads must still wait for the previous one. */
+        /* Record the bundle, as reads may have to wait for it (renewals.h). If it was refused
+         * because the queue is full, keep the previous one, which may still be pending. */
         if (batch_has(&agreement->batch, sequence)) {
             renewals_proposed_due(&agreement->renewals, sequence);
         }
@@ -43,7 +44,9 @@ bool agreement_send_renewals(struct agreement *agreement)
     if (agreement->options.take_due == NULL) {
         return true;
     }
-    /* A node that is catching up also reads from a leader that is not in its configuration yet. */
+    /* Unlike roster_reaches_leader(), accept a leader that is not in this node's configuration
+     * yet. A node that is catching up sends reads to that leader, and renewals must precede
+     * them. */
     view.reaches_leader =
         view.is_leader ||
         (view.leader_id != 0 && roster_link(&agreement->roster, view.leader_id)->is_up);
@@ -55,7 +58,7 @@ bool agreement_send_renewals(struct agreement *agreement)
 
 void agreement_flush_leases(struct agreement *agreement)
 {
-    (void)agreement_send_renewals(agreement); /* The next loop iteration retries. */
+    (void)agreement_send_renewals(agreement); /* On failure, the next loop iteration retries. */
     if (agreement->options.take_due != NULL && agreement->view.state == SEAM_LEADER) {
         propose_due(agreement);
     }

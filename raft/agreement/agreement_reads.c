@@ -24,7 +24,7 @@ void agreement_flush_reads(struct agreement *agreement)
     const struct seam_view *seam = &agreement->view;
     struct read_index_view view = {
         .is_leader = seam->state == SEAM_LEADER,
-        /* Wait until the cluster's first entry is executed, so that the read index covers it. */
+        /* Reads wait until the cluster's first entry is executed, so that their index covers it. */
         .is_ready = seam->state == SEAM_LEADER && seam->commit_index >= seam->barrier_index &&
                     agreement->has_genesis && !agreement_awaits_leases(agreement),
         .term = seam->term,
@@ -34,7 +34,8 @@ void agreement_flush_reads(struct agreement *agreement)
     };
 
     if (view.is_ready) {
-        /* After a full cluster stop, expiry cannot be judged until cluster time runs again. */
+        /* Reads need cluster time to tell which records have expired. So they also wait until it
+         * runs, which it does not right after a restart of the whole cluster. */
         view.is_ready = cluster_time_is_running(&agreement->time);
         view.time_ms = cluster_time_now(&agreement->time, agreement->now_ms);
     }

@@ -6,7 +6,7 @@
 #include "raft/repair/postponed.h"
 #include "storage/schema/feature.h"
 
-#define TURN_PERIOD_MS 500U /* The interval between requests for a turn to restart. */
+#define TURN_PERIOD_MS 500U /* The interval between requests for permission to restart. */
 
 /* --- Doubt and forks --- */
 
@@ -57,13 +57,13 @@ static void watch_forks(struct agreement *agreement)
     struct error error;
 
     if (condition_judge_forks(&agreement->condition, agreement->now_ms) == FORK_STOPS) {
-        (void)error_set(&error, STATUS_CORRUPT, /* Reported below. */
+        (void)error_set(&error, STATUS_CORRUPT, /* agreement_exit() reports the error. */
                         "a majority of the voters has committed other entries than this node");
         agreement_exit(agreement, NODE_EXIT_DIVERGED, &error);
     }
 }
 
-/* --- Postponed damage --- */
+/* --- Postponed repairs (raft/repair/postponed.h) --- */
 
 void agreement_postpone_damage(struct agreement *agreement, const char *cause)
 {

@@ -27,9 +27,9 @@ static uint64_t match_index_of(const struct agreement *agreement, const struct r
                                                 : peer->status.last_index;
 }
 
-/* Return the last index that @peer is known to have. A new leader's match indexes start at 0, so
- * fall back to the applied index, although a member with a slow disk applies entries before storing
- * them. */
+/* Return the last index that @peer is known to have. While its match index is 0, as on a new
+ * leader, use its applied index. That is only a fallback, because a member with a slow disk applies
+ * entries before it has stored them. */
 static uint64_t held_by(const struct agreement *agreement, const struct roster_peer *peer)
 {
     uint64_t index = match_index_of(agreement, peer);
@@ -37,8 +37,9 @@ static uint64_t held_by(const struct agreement *agreement, const struct roster_p
     return index != 0 ? index : peer->status.applied_index;
 }
 
-/* Estimate the cluster's commit index from all members' reports. A follower's own commit index
- * never exceeds its log, and the leader's report may be queued behind the missing entries. */
+/* Estimate the cluster's commit index from all members' reports. A lagging follower has no
+ * better source: its own commit index never exceeds its log, and the leader's report may be queued
+ * behind the missing entries. */
 static void record_committed(struct agreement *agreement)
 {
     uint64_t index = agreement->view.commit_index;
@@ -79,7 +80,7 @@ static void describe_lag(const struct agreement *agreement, uint64_t held_index,
     member->lag_ms = lag_after_ms(&agreement->committed, held_index, agreement->now_ms);
 }
 
-/* --- The status --- */
+/* --- Filling in struct node_status --- */
 
 /* True if this node replaces a lost member and has yet to be promoted to voter. It must not
  * report ready, or a rolling restart would stop the next voter too early. */
@@ -91,7 +92,8 @@ static bool lacks_vote(const struct agreement *agreement)
            (row == NULL || row->wanted == MEMBER_VOTER);
 }
 
-/* libraft never times out a non-voter's leader, so detect a silent leader here. */
+/* True if this node is a non-voter whose leader has gone silent. libraft does not detect that,
+ * because it times out the leader only on voters. */
 static bool has_lost_leader(const struct agreement *agreement)
 {
     uint64_t limit_ms = ROSTER_FRESH_MS + 2 * (uint64_t)agreement->view.election_timeout_ms;
@@ -99,8 +101,8 @@ static bool has_lost_leader(const struct agreement *agreement)
     return agreement->roster.own_role != NODE_ROLE_VOTER && leader_contact_ms(agreement) > limit_ms;
 }
 
-/* A node that receives no entries, such as a spare, still reports a leader whose status is
- * fresh. */
+/* Return the leader's id, or 0 if it is unknown or lost. A recent status report from the leader
+ * is enough to keep it, because some nodes, such as spares, receive no entries. */
 static uint64_t known_leader(struct agreement *agreement)
 {
     const struct roster_peer *leader = roster_find(&agreement->roster, agreement->view.leader_id);
@@ -191,7 +193,8 @@ static void describe_peer(const struct agreement *agreement, const struct roster
     member->watched_ms = agreement->now_ms - peer->known_ms;
     describe_lag(agreement, held_by(agreement, peer), member);
     if (member->lag_ms > member->watched_ms) {
-        member->lag_ms = member->watched_ms; /* A new member lacks entries from before it joined. */
+        /* Cap the lag, so that a new member is not charged for the time before it joined. */
+        member->lag_ms = member->watched_ms;
     }
     member->round_trip_ms = peer->round_trip.n_samples > 0 ? peer->round_trip.ms : UINT64_MAX;
     member->state_differs = peer->state_differs;

@@ -1,5 +1,5 @@
-/* Feeds the voters' clocks to cluster time (cluster_time.h), and performs the leader's time
- * steps. */
+/* Feeds the voters' clocks to cluster time (cluster_time.h). On the leader, also steps cluster
+ * time forward when it is too far behind those clocks. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,8 +9,8 @@
 #include "raft/agreement/agreement_private.h"
 
 #define SILENT_WAIT_MS 5000U /* A new leader warns after this long without usable clocks. */
-/* Hold back entries for up to this long after the wall clock jumps forward. Cluster time steps 1
- * to 2 s after the clocks jump, which would expire records that were timestamped in between. */
+/* After the wall clock jumps forward, the leader proposes nothing for up to this long. Cluster
+ * time follows with a step 1 to 2 s later, which would expire records timestamped in between. */
 #define JUMP_WAIT_MS 3000U
 /* If the wait times out, ignore jumps for this long, so that one erratic clock cannot keep
  * delaying writes. */
@@ -83,7 +83,8 @@ static bool hear_clocks(struct agreement *agreement)
 
 /* --- Stepping cluster time --- */
 
-/* Entries of earlier terms must be committed first, as they may have later timestamps. */
+/* True if this node is the leader and may step cluster time. The entries of earlier terms must
+ * be committed first, as they may have later timestamps than it knows. */
 static bool may_step(const struct agreement *agreement)
 {
     return agreement->view.state == SEAM_LEADER &&
@@ -114,8 +115,8 @@ void agreement_time_new_leader(struct agreement *agreement)
 
 void agreement_flush_time(struct agreement *agreement)
 {
-    /* Step here as well as at ticks, so that a new leader does so at once, before its first
-     * entry. */
+    /* A new leader steps cluster time at once, before its first entry, instead of at the next
+     * tick. */
     if (may_step(agreement) && !agreement->proposer.has_begun && hear_clocks(agreement)) {
         step(agreement, agreement->steps.consent_ms);
     }
@@ -237,7 +238,7 @@ bool agreement_accept_time(void *data, uint64_t date_ms, struct membership_judge
     if (!may_step(agreement) || !hear_clocks(agreement)) {
         return false;
     }
-    /* In any time zone, today is at most one day from the date in UTC. */
+    /* Allow one day of difference, because the operator's local date can differ from UTC. */
     days = (int64_t)(cluster_time_majority(&agreement->time, agreement->now_ms) /
                      CLUSTER_TIME_DAY_MS) -
            (int64_t)(date_ms / CLUSTER_TIME_DAY_MS);
@@ -255,7 +256,7 @@ bool agreement_accept_time(void *data, uint64_t date_ms, struct membership_judge
     return true;
 }
 
-/* --- The status --- */
+/* --- Reporting time in struct node_status --- */
 
 static void describe_clock(struct agreement *agreement, uint64_t majority_ms,
                            struct node_member *member)

@@ -10,8 +10,8 @@
 #define CHANGE_WAIT_MS 5000u /* After this long, a request completes with its current progress. */
 /* The cluster feature level that MEMBER_CHANGE_UPDATE needs. */
 #define UPDATE_FEATURE_LEVEL 2u
-/* The level that the leader must support for MEMBER_CHANGE_RESTART and later kinds. Other
- * members need not: RESTART and REPLACE result in commands that all versions understand. */
+/* The feature level that the leader must support for MEMBER_CHANGE_RESTART and later kinds. The
+ * other members may be older: RESTART and REPLACE result in commands that all versions know. */
 #define REQUEST_FEATURE_LEVEL 2u
 /* The cluster feature level that joining by invitation needs. */
 #define INVITED_FEATURE_LEVEL 2u
@@ -49,8 +49,8 @@ static void note(struct change_requests *requests, struct member_change *change,
         return;
     case MEMBERSHIP_UNDER_WAY:
         change->was_agreed = true;
-        /* Do not retry: a turn to restart must not be granted after the requester has stopped
-         * waiting. */
+        /* Do not resend a RESTART: the leader must not grant permission to restart after the
+         * requester has stopped waiting. */
         if (change->kind == MEMBER_CHANGE_RESTART) {
             finish(requests, change, STATUS_TIMEOUT);
         }
@@ -74,8 +74,8 @@ void change_requests_hear(struct change_requests *requests, uint64_t number,
     }
 }
 
-/* True if the remote leader supports the request; an older version would close the connection.
- * On false, @change was refused, or stays queued until the leader's level is known. */
+/* True if the remote leader supports @change; an older version would close the connection. If it
+ * does not, @change is refused here. If its level is not known yet, @change stays queued. */
 static bool knows_request(struct change_requests *requests, struct member_change *change)
 {
     const struct roster_peer *leader =
@@ -131,7 +131,7 @@ static void ask(struct change_requests *requests, struct member_change *change, 
         .invitation = slice_of_string(change->invitation),
     };
     if (is_invited && membership_feature_level(requests->options.table) < INVITED_FEATURE_LEVEL) {
-        return; /* The leader may not support invitations. */
+        return; /* Do not send it yet: the leader may not support invitations. */
     }
     if (requests->options.send(requests->options.data, requests->options.view->leader_id, &frame)) {
         change->was_asked = true;
@@ -152,13 +152,13 @@ void change_requests_add(struct change_requests *requests, struct member_change 
 
     change->number = requests->next_number++;
     queue_push(&requests->waiting, &change->base.message.link);
-    /* Resolve the name now, so that a repeated removal still finds the member once its row is
-     * gone. */
+    /* Resolve the name to an id now, so that a resent removal still identifies the member after
+     * it has left the member table. */
     row = membership_find_name(requests->options.table, change->name);
     if (row != NULL && !membership_is_addition(change->kind)) {
         change->id = row->id;
     }
-    /* The leader's version may not support this kind of change. */
+    /* Refuse a change that needs a higher feature level, as the leader may not support it. */
     if (membership_feature_level(requests->options.table) < level_of(change->kind)) {
         change->reason = MEMBER_REASON_VERSION;
         (void)snprintf(change->text, sizeof change->text,

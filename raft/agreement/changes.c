@@ -12,8 +12,9 @@
 
 /* --- The leader's view of the members --- */
 
-/* Return the time from which to count the silence of @peer. That is never before this leader's
- * election or the end of its last stall, because it cannot judge silence before then. */
+/* Return the time from which to count the silence of @peer: its last contact, but no earlier
+ * than this leader's election or the end of this process's last stall. Silence before then says
+ * nothing about the peer. */
 static uint64_t last_sign(const struct changes *changes, const struct roster_peer *peer)
 {
     uint64_t since_ms =
@@ -177,7 +178,8 @@ static const char *kind_text(enum member_change_kind kind)
     return texts[kind];
 }
 
-/* Return the new node's desired role. With MEMBER_AUTO, it inherits the lost member's vote. */
+/* Return the new node's desired role. MEMBER_AUTO becomes MEMBER_VOTER if @lost was to stay a
+ * voter. */
 static enum member_wanted inherit_role(const struct changes *changes,
                                        const struct member_change *change,
                                        const struct membership_row *lost)

@@ -67,14 +67,14 @@ struct changes {
     uint64_t ticked_ms;
     uint64_t awake_ms; /* When this process last resumed after a stall. */
     bool is_stopped;
-    uint64_t sequence; /* The bundle of the last proposed command; 0 if there is none. */
+    uint64_t sequence; /* The bundle number of the last proposed command, or 0. */
     uint64_t index;    /* The log index of that bundle; 0 until it is committed. */
     uint64_t quiet_until_ms;
     uint64_t no_quiet_before_ms;
     struct log_limit log;
 
     bool is_dialling;
-    uint64_t asker; /* The member whose request, @asker_number, caused the dial. */
+    uint64_t asker; /* The member that requested the dial, in request @asker_number. */
     uint64_t asker_number;
     struct member_change dialled;
     uint64_t offered_id;
@@ -94,8 +94,8 @@ MUST_USE bool changes_handle(struct changes *changes, uint64_t asker,
                              const struct member_change *change,
                              struct membership_judgement *judgement, uint64_t now_ms);
 
-/* Record that the temporary member @id is shutting down. Every node does so, as it may lead
- * next. Returns true if this node is the leader and the removal is committed. */
+/* Record that the temporary member @id is shutting down. Followers record it too, as they may
+ * lead next. Returns true if this node is the leader and the member's removal is committed. */
 MUST_USE bool changes_depart(struct changes *changes, uint64_t id, uint64_t now_ms);
 
 /* These implement agreement_met() and agreement_joined(); see agreement.h. */

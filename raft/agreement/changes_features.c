@@ -28,7 +28,8 @@ static unsigned known_level(const struct changes *changes)
     return changes->options.roster->own_role == NODE_ROLE_NONE ? 0 : lowest;
 }
 
-/* The delay leaves time for a downgrade, which is possible only until the level rises. */
+/* True if the rise to @level must still wait for feature_delay_ms to pass. The delay leaves time
+ * for a downgrade, which is possible only until the level rises. */
 static bool is_delayed(struct changes *changes, unsigned level)
 {
     uint64_t delay_ms = changes->options.feature_delay_ms;

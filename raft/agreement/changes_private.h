@@ -8,7 +8,7 @@
 
 /* True if this node is the leader, and its member table has all changes of earlier leaders. */
 bool changes_may_judge(const struct changes *changes);
-/* True if the last command that this leader proposed is still pending, and not in the table yet. */
+/* True if this leader's last command is pending, so that the member table does not show it yet. */
 bool changes_is_proposing(const struct changes *changes);
 /* Fill @view with this leader's current knowledge of the members. */
 void changes_look(const struct changes *changes, struct membership_view *view);
@@ -27,8 +27,8 @@ void changes_begin_dial(struct changes *changes, uint64_t asker, const struct me
 
 /* changes_temporary.c: remove temporary members that have stopped or are silent. Call each tick. */
 void changes_remove_expired(struct changes *changes);
-/* Remove a temporary member if the joining node needs its place. Returns true if that node must
- * wait for a removal; its request is then resent. */
+/* Remove a temporary member if the joining node cannot be added otherwise. Returns true if that
+ * node must wait for a removal; its request is then resent. */
 bool changes_make_room(struct changes *changes, const struct membership_view *view);
 
 /* changes_features.c: raise the feature level if that is due. Call at each tick. */

@@ -5,9 +5,10 @@
 #include "raft/agreement/changes_private.h"
 #include "raft/model/member_name.h"
 
-#define QUIET_PAUSE_MS 1000u /* The minimum gap between pauses of proposals for a promotion. */
-/* From this level on, a replaced dead voter may regain a vote later. Older leaders would misread
- * that table row, and never demote the voter. */
+/* After pausing proposals for a promotion, the leader does not pause again for this long. */
+#define QUIET_PAUSE_MS 1000u
+/* From this feature level on, a dead voter is demoted with a forced MEMBER_AUTO, so that it can
+ * become a voter again later. Older leaders would misread that, and never demote it. */
 #define REPLACED_FEATURE_LEVEL 2u
 /* A gap this long between ticks means that the process stalled, and could not hear its peers. */
 #define STALL_MS (MEMBERSHIP_GONE_MS / 2)
@@ -22,8 +23,8 @@ static void end_quiet(struct changes *changes)
     }
 }
 
-/* The longest pause of proposals. Add the member's round trip, because the election timeout
- * covers only the distance to voters. */
+/* Return how long proposals may be paused for the promotion of member @id. Its round trip is
+ * added, because the election timeout covers only the distance to voters. */
 static uint64_t quiet_limit_ms(const struct changes *changes, uint64_t id)
 {
     const struct roster_peer *peer = roster_find(changes->options.roster, id);
@@ -106,8 +107,8 @@ static void step(struct changes *changes)
     take_step(changes, &next);
 }
 
-/* After a dead voter's demotion, clear is_forced, so that it can fill a vacant seat if it
- * returns. */
+/* Clear is_forced once a dead voter has been demoted. If the member returns, it can then be
+ * promoted again when a voter is needed. */
 static void release_replaced(struct changes *changes, uint64_t id)
 {
     const struct member_change change = {.kind = MEMBER_CHANGE_ROLE, .wanted = MEMBER_AUTO};
@@ -143,7 +144,8 @@ static void replace_dead(struct changes *changes)
     log_warn("cluster", "replacing a dead voter with a standby dead={member}%s standby=%s",
              MEMBER_NAME(dead), MEMBER_NAME(successor));
     if (membership_feature_level(changes->options.table) >= REPLACED_FEATURE_LEVEL) {
-        demotion.wanted = MEMBER_AUTO; /* See makes_place() in membership.c. */
+        /* This demotes the voter, but not permanently: see makes_place() in membership.c. */
+        demotion.wanted = MEMBER_AUTO;
         demotion.is_forced = true;
     }
     changes_operation_of(changes, &demotion, dead, &operations[0]);

@@ -3,7 +3,7 @@
 #include "raft/agreement/changes_private.h"
 #include "raft/model/member_name.h"
 
-/* Use a single command, because many temporary members may stop at the same time. */
+/* Propose the removal of all @ids in one command, because many may stop at the same time. */
 static void propose_removals(struct changes *changes, const uint64_t *ids, unsigned n)
 {
     const struct member_change removal = {.kind = MEMBER_CHANGE_REMOVE};
@@ -11,7 +11,8 @@ static void propose_removals(struct changes *changes, const uint64_t *ids, unsig
 
     for (unsigned i = 0; i < n; i++) {
         changes_operation_of(changes, &removal, ids[i], &operations[i]);
-        operations[i].member.wanted = MEMBER_TEMPORARY; /* Even if the member has no row yet. */
+        /* Record the member as temporary, even if it is not in the member table yet. */
+        operations[i].member.wanted = MEMBER_TEMPORARY;
     }
     changes_propose(changes, operations, n);
 }
@@ -70,7 +71,8 @@ bool changes_depart(struct changes *changes, uint64_t id, uint64_t now_ms)
     if (membership_find_removed(table, id) != NULL) {
         return true;
     }
-    /* The member stopped while joining. Recording its removal also blocks a later addition. */
+    /* A member that stopped while joining is not in the configuration. Propose its removal
+     * anyway, because the record of the removal keeps it from being added later. */
     if (peer == NULL && !changes_is_proposing(changes) &&
         (membership_find(table, id) == NULL || membership_is_temporary(table, id))) {
         propose_removals(changes, &id, 1);
