@@ -21,7 +21,7 @@ const struct data_entry data_entries[] = {
     {"/continue", DATA_PART_NONE, 0},
     /* The Raft log. A repair moves its files aside, except the term, the vote and raft/seen. */
     {"/raft", DATA_PART_LOG, DATA_WIPED},
-    {"/raft.replaced", DATA_PART_NONE, 0}, /* Created by files_replace(). */
+    {"/raft.replaced", DATA_PART_NONE, 0}, /* The old log during files_replace(). */
     /* The state, and data derived from it. */
     {"/state", DATA_PART_STATE, DATA_WIPED},
     {"/state.replaced", DATA_PART_STATE, DATA_WIPED},

@@ -18,8 +18,8 @@ struct data_mark {
     char reason[ERROR_MAX_TEXT]; /* Printable ASCII. */
 };
 
-/* A temporary member deletes the entry at each start, unless the file "continue" exists. If the
- * entry exists in a directory that is not marked as temporary, the member refuses to start. */
+/* Flag: a temporary member deletes this entry at each start, unless the file "continue" exists.
+ * It refuses to start if it finds the entry in a directory that is not marked as temporary. */
 #define DATA_WIPED 1U
 /* A directory that contains only entries with this flag counts as empty for a restore. */
 #define DATA_IGNORED 2U

@@ -10,13 +10,14 @@
 
 #define PLACES 4096u
 
-/* Members announce all their drafts at once (drafts.h), in NEWS_BYTES plus the ids for each. A
- * draft is charged NEWS_WEIGHT times that size, so the announcements of a full table take at most
- * an eighth of its limit, and many small drafts cannot flood the connections. */
+/* A member lists all its drafts to a peer at once (drafts.h), which takes NEWS_BYTES plus the
+ * ids per draft. Each draft counts NEWS_WEIGHT times that size against the table's limit. So the
+ * list takes at most an eighth of the limit, and many small drafts cannot flood the connections. */
 #define NEWS_BYTES  64u
 #define NEWS_WEIGHT 8u
 
-/* As fractions of the table's limit: the growth that starts a sweep, and the maximum overshoot. */
+/* A sweep starts after the table has grown by 1/SWEEP_DIVISOR of its limit. The table may exceed
+ * its limit by at most 1/EXCESS_DIVISOR of it. */
 #define SWEEP_DIVISOR  16u
 #define EXCESS_DIVISOR 4u
 #define SWEEP_STEP     256u /* Drafts checked per call of draft_table_sweep(). */
@@ -45,14 +46,15 @@ struct session {
     struct draft_key key; /* key.id is empty, and key.session_id points into @name. */
     struct slot *slots;
     size_t n_slots;
-    size_t n_entries; /* Slots with an entry: at least half of @n_slots. */
+    size_t n_entries; /* The number of non-empty slots, always at least half of @n_slots. */
     size_t capacity;
     uint8_t name[];
 };
 
 struct draft_table {
     size_t most_bytes;
-    pthread_mutex_t mutex; /* The consensus thread may read entries without locking. */
+    /* Guards the table. Only the consensus thread writes drafts, so it reads them unlocked. */
+    pthread_mutex_t mutex;
     size_t bytes;
     uint64_t n_changes;
     uint64_t notified; /* The value of @n_changes at the last draft_table_notify(). */
@@ -218,7 +220,7 @@ static void leave_session(struct entry *entry)
     }
 }
 
-/* Append @entry to its session's slots. @entry must have the table's newest change. */
+/* Append @entry to its session's slots. It must be the table's most recently changed entry. */
 static void enter_session(struct draft_table *table, struct entry *entry)
 {
     struct session *session = find_session(table, &entry->draft.key);
@@ -274,7 +276,8 @@ static struct entry *add(struct draft_table *table, const struct draft_key *key)
     entry->draft.key = *key;
     entry->draft.key.session_id = slice_of(entry->names, key->session_id.size);
     entry->draft.key.id = slice_of(entry->names + key->session_id.size, key->id.size);
-    queue_push_front(place_of(table, key), &entry->place); /* Old drafts are rarely looked up. */
+    /* Insert at the front of the bucket, because old drafts are rarely looked up. */
+    queue_push_front(place_of(table, key), &entry->place);
     queue_push(&table->live, &entry->stage);
     queue_push(&table->ages, &entry->age);
     table->bytes += size_of(entry);
@@ -400,8 +403,8 @@ static bool is_reported(const struct draft_table *table, const struct entry *ent
     return link == NULL;
 }
 
-/* Return how many bytes the table may exceed its limit by, because a sweep may still free them
- * without evicting a live draft. */
+/* Return by how many bytes the table may exceed its limit for now. The excess is tolerated
+ * because a sweep may find finished drafts, which can be evicted instead of live ones. */
 static size_t allowed_excess(const struct draft_table *table)
 {
     size_t most = queue_is_empty(&table->listeners) ? 0 : table->most_bytes / EXCESS_DIVISOR;
@@ -580,7 +583,7 @@ void draft_table_news(struct draft_table *table, struct draft_listener *listener
     unlock(table);
 }
 
-/* --- Sweeping --- */
+/* --- Finding finished drafts --- */
 
 static struct slice copy_id(uint8_t room[LIMIT_ID_BYTES], struct slice id)
 {
@@ -589,7 +592,8 @@ static struct slice copy_id(uint8_t room[LIMIT_ID_BYTES], struct slice id)
     return slice_of(room, id.size);
 }
 
-/* Called with the table locked. Unlocks it during @is_finished, so @entry may be freed then. */
+/* Mark @entry as finished if @is_finished says so. The table must be locked. It is unlocked
+ * during the callback, so @entry may be freed meanwhile and is looked up again. */
 static void sweep_one(struct draft_table *table, struct entry *entry, draft_finished_cb is_finished,
                       void *data)
 {

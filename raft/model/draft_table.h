@@ -1,8 +1,9 @@
 /* The in-memory table of drafts. A draft holds the parts of an event that is still being written,
- * for clients that stream its session ("followers"). It expires DRAFT_LIFE_MS after its last part.
+ * for clients that stream its session. It expires DRAFT_LIFE_MS after its last part.
  *
- * A full table evicts finished drafts first, then the least recently changed live ones. Only the
- * replicated state shows which drafts have finished, so a listener finds them with
+ * A draft is "finished" once its event was appended, its writer has stopped, or its session is
+ * gone. A full table evicts finished drafts first, then the least recently changed live ones. Only
+ * the replicated state shows which drafts have finished, so a listener finds them with
  * draft_table_sweep(). Until then, the table may exceed its limit by up to a quarter instead of
  * evicting a live draft.
  *
@@ -114,8 +115,8 @@ void draft_table_news(struct draft_table *table, struct draft_listener *listener
                       void *data);
 
 /* Find finished drafts. One of the listeners calls this after each draft_table_news(). If the
- * table has grown enough, it checks a batch of drafts with @is_finished, and notifies the listeners
- * again if more remain. The table is not locked during @is_finished. */
+ * table has grown enough, a batch of drafts is checked with @is_finished, during which the table is
+ * unlocked. If more remain, the listeners are notified again, which leads to the next call. */
 typedef bool (*draft_finished_cb)(void *data, const struct draft_key *key,
                                   const struct draft_writer *writer);
 void draft_table_sweep(struct draft_table *table, draft_finished_cb is_finished, void *data);

@@ -188,14 +188,15 @@ static bool cluster_from_json(json_t *root, struct identity_cluster *cluster)
     return true;
 }
 
-/* Tests three keys, so that damage to one key's name cannot disable the checksum test. */
+/* True if @root has the format with a checksum. Any of three keys shows that, so that damage to
+ * one key's name cannot disable the check. */
 static bool should_have_checksum(const json_t *root)
 {
     return json_object_get(root, "checksum") != NULL || json_object_get(root, "level") != NULL ||
            json_object_get(root, "current_members") != NULL;
 }
 
-/* Removes the "checksum" field from @root. */
+/* True if the "checksum" field matches the other fields. Removes that field from @root. */
 static bool has_valid_checksum(json_t *root)
 {
     const char *text = json_string_value(json_object_get(root, "checksum"));

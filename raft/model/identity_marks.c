@@ -98,7 +98,8 @@ enum status refuse_if_marked(const struct identity_directory *directory, const c
         status = STATUS_OK;
         goto out;
     }
-    /* open() can fail even if the marker does not exist, e.g. when out of file descriptors. */
+    /* A failed read does not prove that the marker exists: open() also fails when descriptors
+     * run out, for example. If it does not exist, return the read error instead of @refusal. */
     if (status != STATUS_OK && faccessat(directory->fd, file, F_OK, 0) != 0) {
         status = error_set(error, status, "%s", error_quote(&read_error));
         goto out;
@@ -252,7 +253,7 @@ enum status identity_end_change(struct identity_directory *directory,
     if (status != STATUS_OK) {
         return status;
     }
-    /* The "removed" and "diverged" markers applied to the old cluster only. */
+    /* Delete the "removed" and "diverged" markers, which applied only to the old cluster. */
     if (unlinkat(directory->fd, FILE_REMOVED, 0) != 0 && errno != ENOENT) {
         return file_error(directory, "remove", FILE_REMOVED, error);
     }

@@ -262,7 +262,8 @@ enum status initial_cluster_compare(const char *list, const struct identity_memb
         return status;
     }
     count_members(&cluster, members, n_members, &n_same, &n_same_name);
-    /* Addresses may have changed since the cluster formed, but names never do. */
+    /* The same names with one unchanged address are enough for a match, because addresses may
+     * have changed since the cluster formed. Names never change. */
     if (n_same_name == cluster.n && cluster.n == n_members && n_same > 0) {
         *fit = INITIAL_CLUSTER_SAME;
     } else if (n_same > 0 || n_members == 0 || n_same_name > n_members / 2) {

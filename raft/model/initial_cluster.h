@@ -39,7 +39,7 @@ MUST_USE enum status initial_cluster_check(const char *list, const char *name,
                                            const char *peer_address, bool allow_insecure,
                                            struct error *error);
 
-/* True if @list, which may be NULL, names only node @name, which then waits for no other node. */
+/* True if @list names only node @name, which then forms a cluster alone. @list may be NULL. */
 bool initial_cluster_is_alone(const char *list, const char *name);
 
 /* True if @members are exactly the listed nodes, by name and peer address. */

@@ -35,7 +35,8 @@ void member_name_set(uint64_t id, struct slice name)
     struct name *known;
 
     if (id == 0 || name.size == 0 || name.size >= MEMBER_NAME_BYTES) {
-        return; /* The name is not known yet, or too long for this version; log the id instead. */
+        /* The name is not known yet, or is too long for this version. Logs then show the id. */
+        return;
     }
     CHECK(pthread_mutex_lock(&mutex) == 0);
     known = find(id);

@@ -29,7 +29,7 @@ static const char *const commands[] = {
     [REPLACEMENT_BY_JOINING] = "holdfast member rejoin",
 };
 
-/* --- Entries --- */
+/* --- Moving a node's files --- */
 
 /* Errors other than ENOENT count as "exists", so that nothing is overwritten. */
 static bool exists(int fd, const char *name)
@@ -119,7 +119,8 @@ static enum status parse_mark(struct replacement *replacement, struct slice text
 
     if (!take_line(&text, line, sizeof line) ||
         (strcmp(line, commands[0]) != 0 && strcmp(line, commands[1]) != 0)) {
-        return STATUS_OK; /* Another command's marker, which moves along with the old data. */
+        /* The marker belongs to another offline command. It is moved aside with the old data. */
+        return STATUS_OK;
     }
     replacement->has_begun = true;
     if (!take_line(&text, line, sizeof line) ||
@@ -196,7 +197,8 @@ static void read_self(struct replacement *replacement)
         for (unsigned i = 0; i < identity->n_members; i++) {
             *self = identity->members[i].id == identity->id ? identity->members[i] : *self;
         }
-        for (unsigned i = 0; i < cluster->n_members; i++) { /* Prefer these newer addresses. */
+        /* Prefer the addresses in the current member list, which are newer. */
+        for (unsigned i = 0; i < cluster->n_members; i++) {
             *self =
                 cluster->members[i].member.id == identity->id ? cluster->members[i].member : *self;
         }
@@ -233,7 +235,7 @@ void replacement_close(struct replacement *replacement)
     identity_close(replacement->directory);
 }
 
-/* --- The steps --- */
+/* --- Carrying out the replacement (steps 2 to 5 in replacement.h) --- */
 
 /* Name the folder for the old data after the date and node id. That name exists if the same node
  * was already replaced today and then moved back; use a random id in that case. */
@@ -252,9 +254,9 @@ static void choose_folder(struct replacement *replacement)
     }
 }
 
-/* Create replaced.new/. This precedes the marker, so that a full disk fails the command while
- * the old node can still start. An interrupted command's marker is copied there, to stay with the
- * old data. */
+/* Create replaced.new/, which will receive the old node's files. This is done before the marker
+ * is written, so that on a full disk the old node can still start. If another offline command left
+ * a marker, it is copied there, to stay with the old data. */
 static enum status create_gathering(struct identity_directory *directory, struct error *error)
 {
     static const char mark[] = GATHERING "/" IDENTITY_UNFINISHED;
@@ -355,7 +357,7 @@ enum status replacement_end(struct replacement *replacement, struct error *error
     return sync_top(directory, error);
 }
 
-/* --- Leftovers --- */
+/* --- Finding data left over from old replacements --- */
 
 bool replacement_has_leftovers(const char *path, uint64_t wall_ms)
 {
@@ -364,7 +366,7 @@ bool replacement_has_leftovers(const char *path, uint64_t wall_ms)
     bool is_found = false;
 
     if (directory == NULL) {
-        return false; /* The node's watcher thread reports a missing data directory. */
+        return false; /* Not reported here: the watcher thread detects a missing data directory. */
     }
     while (!is_found && (entry = readdir(directory)) != NULL) {
         const char *name = entry->d_name;

@@ -30,7 +30,8 @@ struct replacement {
     bool has_begun; /* The "unfinished" marker exists, and @folder and @note are set. */
     char folder[64];
     char note[ERROR_MAX_TEXT];
-    /* The remaining fields describe the old node, if replacement_open() found no such marker. */
+    /* These fields describe the old node. replacement_open() sets them only if @has_begun is
+     * false. */
     bool has_data;
     char cluster_id[IDENTITY_CLUSTER_BYTES + 1]; /* Empty if the identity file is unreadable. */
     struct identity_member self;                 /* Zeroed if the identity file is unreadable. */

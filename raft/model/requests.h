@@ -69,8 +69,9 @@ struct draft_addition {
     struct node_request base;
     struct draft_key key;
     struct draft_writer writer;
-    uint32_t from;       /* The expected number of existing parts; 0 restarts the draft. */
-    struct slice parts;  /* As in struct draft. Empty, with @from 0, withdraws the draft. */
+    uint32_t from; /* The expected number of existing parts; 0 restarts the draft. */
+    /* Encoded as in struct draft. If @parts is empty and @from is 0, the draft is withdrawn. */
+    struct slice parts;
     uint32_t n_parts;    /* Output: the draft's number of parts. */
     struct buffer bytes; /* The memory that the slices point into. The caller frees it. */
     /* Private. */
@@ -78,7 +79,7 @@ struct draft_addition {
     bool was_repeated; /* The addition was resent, so the leader may already have it. */
 };
 
-/* The question of a survey. Only the reporter (struct node_reporter) interprets it. */
+/* Which report a survey asks for. Only struct node_reporter interprets these fields. */
 struct survey_question {
     uint8_t topic;
     uint32_t limit;
@@ -92,7 +93,7 @@ struct survey_member {
     bool is_awaited;
 };
 
-#define SURVEY_MEMBERS (LIMIT_MEMBERS + 1u) /* Plus this node, if it is not a member yet. */
+#define SURVEY_MEMBERS (LIMIT_MEMBERS + 1u) /* One more for this node, if not yet a member. */
 
 /* Asks all members for a report. Needs no leader, and always completes with STATUS_OK. */
 struct member_survey {
@@ -117,13 +118,14 @@ enum member_change_kind {
     MEMBER_CHANGE_UNDRAIN = 4,
     MEMBER_CHANGE_TRANSFER = 5, /* Hand leadership to @name, or to the best voter if "". */
     MEMBER_CHANGE_UPDATE = 6,   /* Change the member's addresses. Needs feature level 2. */
-    /* Like DRAIN, if it is the member's turn to restart. Otherwise returns STATUS_TIMEOUT at
-     * once, and @text names the member it waits for. Needs a leader with feature level 2. */
+    /* Like DRAIN, but only if the member may restart now. Otherwise the request completes at
+     * once with STATUS_TIMEOUT, and @text names the member to wait for. The leader needs feature
+     * level 2. */
     MEMBER_CHANGE_RESTART = 7,
     /* Like ADD, but replaces a lost member of the same name. The leader needs feature level 2. */
     MEMBER_CHANGE_REPLACE = 8,
-    /* Release 0.5.0 sends these to REPLACE the member @from, whose log or state is damaged. A
-     * leader of this version rejects both. */
+    /* Obsolete variants of REPLACE, which release 0.5.0 sends for the member @from if its log or
+     * state is damaged. A leader of this version rejects both. */
     MEMBER_CHANGE_REPAIR_LOG = 9,
     MEMBER_CHANGE_REPAIR_STATE = 10,
     /* Approve a large step of cluster time, if @from is today's date. Needs feature level 6. */
@@ -150,8 +152,8 @@ enum member_reason {
     MEMBER_REASON_UNHEALTHY = 14,  /* The member has been silent, or is far behind. */
     MEMBER_REASON_ROLE = 15,       /* The member's role does not allow the change. */
     MEMBER_REASON_DRAINED = 16,
-    MEMBER_REASON_BUSY = 17,      /* Another change must finish first. */
-    MEMBER_REASON_RUNNING = 18,   /* The member is running, and advertises its own addresses. */
+    MEMBER_REASON_BUSY = 17,      /* Not possible yet, e.g. during another change. */
+    MEMBER_REASON_RUNNING = 18,   /* UPDATE: a running member advertises its own addresses. */
     MEMBER_REASON_TEMPORARY = 19, /* The new node accepts, but only as a temporary member. */
     MEMBER_REASONS
 };
@@ -159,6 +161,7 @@ enum member_reason {
 /* A request to change membership or leadership. @status is one of:
  * - STATUS_OK: the change is complete.
  * - STATUS_TIMEOUT: the change was accepted and will be carried out; @text says what it waits for.
+ *   The exception is MEMBER_CHANGE_RESTART, which the caller must request again.
  * - STATUS_PERMISSION: refused, with @reason and @text. Nothing has changed.
  * - STATUS_NO_LEADER: the request was never sent to a leader.
  * - STATUS_UNCERTAIN: the leader gave no final answer.
@@ -174,7 +177,7 @@ struct member_change {
      * (invitation_identify()), or "" to use the cluster's authority key. */
     char invitation[TLS_IDENTITY_BYTES + 1];
     enum member_wanted wanted; /* The desired role, for ADD and ROLE. */
-    bool is_forced;            /* Allow missing voters, as long as a majority is healthy. */
+    bool is_forced;            /* Allow unavailable voters, as long as a majority is healthy. */
     /* For REPAIR_*: the damaged member's id. For ACCEPT_TIME: noon UTC of a date, in
      * milliseconds. For TRANSFER: set by the node to the id of the leader when the request
      * began. */

@@ -55,7 +55,7 @@ enum target_kind { TARGET_ARCHIVE = 0, TARGET_MIRROR = 1 };
 /* A shared archive repository or the SQL mirror, as one member sees it (raft/members/writers.h). */
 struct shared_target {
     uint64_t id;
-    uint64_t position; /* The last index or revision that the target has; 0 if unknown. */
+    uint64_t position; /* The last index (archive) or revision (mirror) written; 0 if unknown. */
     uint64_t lag_ms;
     enum target_kind kind;
     bool is_writing; /* The member writes to the target, and its last attempt succeeded. */
@@ -81,7 +81,7 @@ struct member_duties {
 /* Problems that a member has found with its data on disk (docs/damage.md). */
 struct member_trouble {
     bool is_in_doubt;
-    bool has_postponed;                 /* The state is damaged; repair awaits a safe moment. */
+    bool has_postponed;                 /* The state is damaged, but its repair is postponed. */
     bool has_set_aside;                 /* Data from before a repair is still on disk. */
     char cause[MEMBER_CAUSE_BYTES + 1]; /* The reason for the first flag above that is set. */
     bool is_repairing;                  /* The damaged state or log is not replaced yet. */
@@ -99,10 +99,12 @@ struct node_member {
     char version[32];
     unsigned feature_level; /* The highest level the member supports; 0 if never heard from. */
     enum node_role role;
-    uint64_t match_index;     /* Raft's match index on the leader; else the reported last index. */
+    /* On the leader, Raft's match index. On other nodes, the last index that the member
+     * reported. */
+    uint64_t match_index;
     uint64_t applied_index;   /* As reported by the member. */
     uint64_t lag;             /* Committed entries that the member is not known to have. */
-    uint64_t lag_ms;          /* Time since the oldest missing entry was seen committed. */
+    uint64_t lag_ms;          /* Time since this node saw the oldest missing entry commit. */
     uint64_t round_trip_ms;   /* From this node; 0 for self, UINT64_MAX if unknown. */
     uint64_t last_contact_ms; /* Time since the last contact; 0 for self, UINT64_MAX if never. */
     uint64_t watched_ms;      /* Time since this node started, or learned of the member. */
@@ -113,7 +115,7 @@ struct node_member {
     enum node_link link;      /* The kind of connection to the member. */
     bool is_short_of_disk;    /* From the member's last status report. */
     uint64_t free_disk_bytes; /* From the member's last status report; UINT64_MAX if unknown. */
-    /* The member is behind the start of the leader's log, or is new and far behind. */
+    /* The member needs a state transfer: it is behind the leader's log, or new and far behind. */
     bool needs_state;
     struct state_progress receiving; /* The progress of the member's state transfer. */
     bool has_copy;                   /* A second process recently used this member's id. */
@@ -128,11 +130,12 @@ struct node_member {
 /* Bit flags: the reasons why this node is not ready. */
 #define NODE_CAUSE_FORMING     1u  /* The cluster is not formed yet. */
 #define NODE_CAUSE_NO_LEADER   2u  /* This node knows no leader. */
-#define NODE_CAUSE_BEHIND      4u  /* Startup: awaiting entries or a feature level raise. */
+#define NODE_CAUSE_BEHIND      4u  /* Starting: catching up, or awaiting a feature level rise. */
 #define NODE_CAUSE_NEEDS_STATE 8u  /* Waiting for a state transfer from another member. */
 #define NODE_CAUSE_SLOW_DISK   16u /* A log write has been pending for over a second. */
 #define NODE_CAUSE_CLOSING     32u
-#define NODE_CAUSE_JOINING     64u  /* Waiting to be admitted, or for its first state. */
+/* Waiting to be admitted, for its first state, or for the vote of a member that it replaces. */
+#define NODE_CAUSE_JOINING     64u
 #define NODE_CAUSE_APPLY_STUCK 128u /* The apply thread is spinning (base/os/watchdog.h). */
 #define NODE_CAUSE_LAGGING     256u /* A standby is too far behind (raft/members/lag.h). */
 #define NODE_CAUSE_DAMAGED     512u /* The state is damaged or under repair; no data is served. */
@@ -145,7 +148,7 @@ struct node_member {
 #define NODE_CLOCK_OFFSET_WARNING_MS 10000
 
 /* Limits for cluster time (raft/protocols/cluster_time.h). */
-#define CLUSTER_TIME_SLEW          10 /* Cluster time may run fast or slow by 1/N. */
+#define CLUSTER_TIME_SLEW          10 /* Cluster time may run up to 1/10 faster or slower. */
 #define CLUSTER_TIME_LEAST_STEP_MS INT64_C(10000)
 #define CLUSTER_TIME_DAY_MS        INT64_C(86400000)
 #define CLUSTER_TIME_MOST_STEP_MS  (7 * CLUSTER_TIME_DAY_MS)
@@ -162,7 +165,8 @@ struct state_failure {
 struct node_status {
     char cluster_id[37]; /* UUID, or "" while forming. */
     uint64_t id;
-    char peer_address[LIMIT_ADDRESS_BYTES + 1]; /* This node's; the member table may be outdated. */
+    /* This node's actual peer address. The one in the member table may be outdated. */
+    char peer_address[LIMIT_ADDRESS_BYTES + 1];
     enum node_state state;
     uint64_t leader_id; /* 0 if no leader is known. */
     uint64_t term;
@@ -172,12 +176,12 @@ struct node_status {
     uint32_t causes;         /* NODE_CAUSE_* flags; 0 if the node is ready. */
     uint32_t warnings;       /* NODE_WARNING_* flags. */
     uint64_t time_ms;        /* Cluster time, or the local wall clock while that is unknown. */
-    uint64_t reached_ms;     /* Cluster time, or the state's time while that is unknown. */
+    uint64_t reached_ms;     /* Cluster time, or its last known value while it is not running. */
     uint64_t majority_ms;    /* The majority clock (raft/protocols/cluster_time.h); 0 if unknown. */
     int64_t clock_offset_ms; /* Cluster time minus the majority clock. */
-    bool is_time_held;       /* Cluster time is so far behind that a step needs approval. */
+    bool is_time_held;       /* Cluster time lags so far that an operator must approve a step. */
     unsigned feature_level;  /* The cluster's feature level (storage/schema/feature.h). */
-    uint64_t compared_index; /* The newest index with a majority of equal state hashes, or 0. */
+    uint64_t compared_index; /* Newest index at which this state matched a majority's, or 0. */
     bool storage_full;       /* A voter is low on disk, so writes that add data are rejected. */
     uint64_t free_disk_floor_bytes; /* This node's setting. */
     uint64_t replace_dead_ms;       /* This node's setting; only the leader's takes effect. */
@@ -195,7 +199,7 @@ struct node_status {
     uint64_t read_rounds;
     uint64_t reads;
     uint64_t log_appends;
-    uint64_t log_append_nanoseconds; /* Total time spent writing to this node's log. */
+    uint64_t log_append_nanoseconds; /* The sum of the latencies of all @log_appends. */
     uint64_t snapshots;
     /* State transfer (state_transfer.h). */
     struct state_progress receiving; /* The progress of a transfer to this node. */
@@ -211,7 +215,8 @@ struct node_status {
     struct node_member members[LIMIT_MEMBERS];
 };
 
-/* The time by which schedules run: the earlier of cluster time and the majority clock, or 0. */
+/* Return the time that decides which schedules are due: the earlier of cluster time and the
+ * majority clock, or 0 if the latter is unknown. */
 static inline uint64_t node_schedule_time_ms(const struct node_status *status)
 {
     return status->majority_ms < status->time_ms ? status->majority_ms : status->time_ms;
