@@ -6,8 +6,9 @@ static int cost_of_donor(const struct seam_view *view, const struct roster_peer 
     return peer->id == view->leader_id ? 2 : peer->role == NODE_ROLE_VOTER ? 1 : 0;
 }
 
-/* Fall back to all connected nodes, the leader last. A new member that has received no entry
- * does not know the members yet, and one that was away for long may know only former members. */
+/* Fallback if no known member qualifies: choose donors among all connected nodes, the leader
+ * last. A new member without entries knows no members yet, and one that was away for long may know
+ * only former ones. */
 static unsigned linked_donors(const struct roster *roster, const struct seam_view *view,
                               uint64_t now_ms, uint64_t ids[LIMIT_MEMBERS])
 {

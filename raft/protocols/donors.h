@@ -10,8 +10,8 @@
 unsigned donors_choose(const struct roster *roster, const struct seam_view *view, uint64_t now_ms,
                        uint64_t ids[LIMIT_MEMBERS]);
 
-/* True if a member has needed a state transfer within LIMIT_HOLD_MS. Afterwards it catches up
- * from this node's log, provided that the log still reaches back far enough. */
+/* True if this node must retain its log, because a member needed a state transfer within the
+ * last LIMIT_HOLD_MS. After the transfer, that member needs the log to catch up. */
 bool donors_must_hold_log(const struct roster *roster, uint64_t now_ms);
 
 /* True if any member may need this node's journal (journal_need.h). */

@@ -5,14 +5,15 @@
 #include "base/core/check.h"
 #include "base/core/memory.h"
 
-/* The maximum number of concurrent pulls. Each reply can be as large as LIMIT_DRAFT_BYTES. */
+/* The limit on concurrent requests for a peer's copy of a draft ("pulls"). Each reply can be as
+ * large as LIMIT_DRAFT_BYTES. */
 #define PULLS     16u
 #define EXPIRE_MS 1000u
 /* The limit for parts that await the leader's reply. Further additions stay queued here, because
  * a connection is closed when its queue exceeds LIMIT_PEER_QUEUE_BYTES. */
 #define SENT_BYTES (4u << 20)
-/* How long a new leader waits for the other members' drafts, plus one round trip for their lists
- * and one for the pulls. */
+/* How long a new leader waits for the other members' drafts. Two round trips are added: one for
+ * their lists, and one for the pulls. */
 #define COMPARE_MS 200u
 /* The retry delay after the leader has replied STATUS_BUSY. */
 #define HOLD_MS 5u
@@ -169,7 +170,8 @@ static void answer(struct drafts *drafts, struct draft_addition *addition, enum 
         drafts->hold_ms = drafts->now_ms + HOLD_MS;
         return;
     }
-    /* After a resend, this mismatch means that the first copy was added but its reply was lost. */
+    /* If a resent addition finds exactly the number of parts that it would produce, the first
+     * copy was added and only its reply was lost. Report success. */
     if (status == STATUS_MISMATCH && addition->was_repeated &&
         n_parts == addition->from + draft_count(addition->parts)) {
         status = STATUS_OK;
@@ -320,9 +322,9 @@ static struct pull *find_pulled(const struct drafts *drafts, uint64_t peer,
     return pull;
 }
 
-/* True if the local copy is now good enough, or the same pull is outstanding. Duplicates arise
- * because each part that arrives after a gap queues a full pull. An outstanding pull will return
- * all parts that its peer has announced so far. */
+/* True if @pull can be skipped: the local copy has caught up, or the draft is already being
+ * pulled from that peer, whose reply will have all parts announced so far. Duplicates arise because
+ * each part that arrives after a gap queues a pull of the whole draft. */
 static bool is_needless(const struct drafts *drafts, const struct pull *pull)
 {
     struct draft own;
@@ -347,7 +349,8 @@ static void send_pulls(struct drafts *drafts)
             continue;
         }
         if (!send_frame(drafts, pull->peer, &frame)) {
-            (void)drop_pulls(&drafts->pulls, pull->peer); /* The peer lists them again later. */
+            /* Cancel this peer's pulls. It lists its drafts again when it reconnects. */
+            (void)drop_pulls(&drafts->pulls, pull->peer);
             break;
         }
         queue_remove(&pull->link);
@@ -420,7 +423,7 @@ static void on_parts(struct drafts *drafts, uint64_t peer, const struct frame_dr
     }
     draft_table_write(table, &parts->key, &parts->writer, parts->version, from, new,
                       drafts->now_ms - parts->age_ms);
-    if (drafts->view.is_leader) { /* The other members may lack these parts too. */
+    if (drafts->view.is_leader) { /* Forward the draft, as the other members may lack it too. */
         (void)draft_table_find(table, &parts->key, &own);
         tell_others(drafts, &own, 0, 0, own.parts, peer);
     }
@@ -429,7 +432,7 @@ static void on_parts(struct drafts *drafts, uint64_t peer, const struct frame_dr
 void drafts_peer_lost(struct drafts *drafts, uint64_t peer)
 {
     for (unsigned i = 0; i < drafts->n_compared; i++) {
-        if (drafts->compared[i] == peer) { /* The peer will list its drafts again. */
+        if (drafts->compared[i] == peer) { /* Forget its list; the peer will send a new one. */
             drafts->compared[i] = drafts->compared[--drafts->n_compared];
         }
     }
@@ -473,8 +476,8 @@ static bool has_new_leader(const struct drafts_view *old, const struct drafts_vi
                                    old->connection != new->connection);
 }
 
-/* Requeue unanswered additions and compare drafts again. Anything sent to another leader, or on
- * another connection, may have been lost. */
+/* Called for a new leader, term or connection. Requeue unanswered additions and compare drafts
+ * again, because anything sent before may have been lost. */
 static void begin_anew(struct drafts *drafts)
 {
     const struct frame frame = {.type = FRAME_DRAFTS_LIST};

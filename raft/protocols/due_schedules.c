@@ -8,7 +8,8 @@
 #include "storage/tasks/look.h"
 
 #define REPLAN_PAGE 1000U
-/* Another leader's time zone data may differ by this much. Replanning must not repeat its run. */
+/* Outside UTC, a run that seems planned too late by up to this much is not replanned. The leader
+ * that planned it may have had different time zone data, and replanning could repeat a run. */
 #define ZONE_SLACK_MS (UINT64_C(3) * 3600 * 1000)
 
 struct search {
@@ -63,8 +64,8 @@ enum status due_schedules_find(struct view *view, uint64_t now_ms, struct runs_o
     return look_due_schedules(view, now_ms, take, &search);
 }
 
-/* True if the schedule should run earlier than planned, at @next_ms. False if its time zone is
- * missing; the leader reports that when the schedule is due. */
+/* True if the schedule's next run is planned too late; *@next_ms is then the correct time. False
+ * if its time zone is missing, which the leader reports when the schedule is due. */
 static bool find_earlier_plan(const struct schedule_row *row, uint64_t now_ms, uint64_t *next_ms)
 {
     const bool is_exact = row->last_at_ms > now_ms + DUE_SCHEDULES_SLACK_MS ||

@@ -112,9 +112,9 @@ static bool is_stuck(struct handover *handover, struct roster_peer *peer, uint64
     return now_ms - peer->match_ms >= STUCK_MATCH_MS;
 }
 
-/* A follower may be stuck because of this leader's replication state, which a new leader would
- * not inherit. Handovers are rate-limited, because with any other cause they only make things
- * worse. */
+/* Hand over leadership if a follower is stuck. The cause may be this leader's replication state,
+ * which a new leader would not inherit. Such handovers are rate-limited, because they only do harm
+ * if the cause is something else. */
 void handover_watch_followers(struct handover *handover, uint64_t now_ms)
 {
     if (handover->options.view->state != SEAM_LEADER) {
@@ -159,7 +159,8 @@ static bool is_fit_for_zone(const struct handover *handover, const struct roster
            peer->lag_ms < LAG_CURRENT_MS;
 }
 
-/* Update each peer's unfit_ms. Returns a voter that was fit for the whole waiting period, or 0. */
+/* Update each peer's unfit_ms. Returns a voter that has passed is_fit_for_zone() for the whole
+ * waiting period (leader_zones_wait_ms()), or 0 if there is none. */
 static uint64_t watch_candidates(struct handover *handover, uint64_t now_ms)
 {
     uint64_t wait_ms = leader_zones_wait_ms(&handover->backoff, now_ms);

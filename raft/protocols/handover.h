@@ -21,7 +21,7 @@ struct handover_options {
 
 struct handover {
     /* Callers may read this field. */
-    bool is_impossible; /* The last attempt in this leader's term found no other voter. */
+    bool is_impossible; /* The last handover attempt in this term found no other voter. */
     /* Private. */
     struct handover_options options;
     uint64_t tried_ms;
@@ -47,8 +47,8 @@ void handover_try(struct handover *handover, uint64_t now_ms);
 /* Like handover_try(), but only if a healthy, eligible voter exists. */
 void handover_try_successor(struct handover *handover, uint64_t now_ms);
 
-/* Make handover_watch_resignation() attempt handovers until it first finds this node not
- * leading. */
+/* Give up leadership: handover_watch_resignation() will attempt handovers until this node no
+ * longer leads. A later election of this node is not affected. */
 void handover_resign(struct handover *handover);
 
 /* Call these three at each tick. */

@@ -7,17 +7,18 @@
 
 #include "base/core/limits.h"
 
-/* The need ends after the member has reported for this long that it needs no state transfer.
- * This exceeds the time for which the Raft log is retained, so a member that still falls behind the
- * log can use the journal again. */
+/* A member no longer needs the journal once it has reported for this long that it needs no state
+ * transfer. This is longer than the Raft log is retained for it (LIMIT_HOLD_MS), so if the member
+ * falls behind the log after all, the journal is still available. */
 #define JOURNAL_NEED_MS (LIMIT_HOLD_MS + 10000u)
 /* After a silence this long, the member may have restarted and not know yet whether it needs a
  * state transfer. The JOURNAL_NEED_MS period then restarts. */
 #define JOURNAL_NEED_GAP_MS 5000u
-/* The need also ends after this much silence, when the member's resumable snapshot expires too. */
+/* A member that is silent for this long no longer needs the journal. By then, the snapshot whose
+ * download it could have resumed has expired too. */
 #define JOURNAL_NEED_SILENCE_MS LIMIT_SPOOL_KEEP_MS
 
-/* Zero-initialized, this means that the member does not need the journal. */
+/* One member's need for the journal. A zeroed struct means that there is none. */
 struct journal_need {
     /* Private. */
     bool exists;

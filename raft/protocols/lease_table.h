@@ -1,7 +1,7 @@
 /* The leader's table of leases and their expiry times.
  *
- * A lease expires its TTL plus LEASE_GRACE_MS after its last renewal, never earlier. The grace
- * period covers a renewal that is still in transit. No I/O; not thread-safe. */
+ * A lease lasts for at least TTL + LEASE_GRACE_MS from its last renewal. The grace period covers a
+ * renewal that is still in transit. No I/O; not thread-safe. */
 #ifndef HOLDFAST_RAFT_LEASE_TABLE_H
 #define HOLDFAST_RAFT_LEASE_TABLE_H
 
@@ -35,7 +35,8 @@ void lease_table_remove(struct lease_table *table, uint64_t epoch);
 /* Restart the lease's TTL. Returns true if the lease was marked is_ending. */
 bool lease_table_renew(struct lease_table *table, uint64_t epoch, uint64_t now_ms);
 bool lease_table_is_ending(const struct lease_table *table, uint64_t epoch);
-/* For periods in which no renewal could arrive: restart every TTL, or extend every lease by @ms. */
+/* Make up for a period in which no renewal could arrive. The first function restarts every TTL;
+ * the second extends every lease by @ms. */
 void lease_table_renew_all(struct lease_table *table, uint64_t now_ms);
 void lease_table_postpone_all(struct lease_table *table, uint64_t ms);
 

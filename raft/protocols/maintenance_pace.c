@@ -34,7 +34,8 @@ static uint64_t charged_ns(const struct maintenance_report *step)
     return disk_ns > step->cost_ns ? disk_ns : step->cost_ns;
 }
 
-/* A small step's cost predicts a much larger step's poorly, so the size at most doubles. */
+/* Return how many records the next step can process in @target_ms. The size at most doubles, as
+ * a small step's cost predicts a much larger step's poorly. */
 static uint32_t next_size(const struct maintenance_report *step, uint64_t target_ms)
 {
     uint64_t most =

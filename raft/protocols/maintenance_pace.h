@@ -1,14 +1,15 @@
-/* Chooses the size of the leader's next maintenance step, and when to propose it.
+/* Chooses the size and time of the leader's next maintenance step, which is a command that expires
+ * or purges a limited number of records.
  *
  * All writes wait while a step executes, and a record costs microseconds in memory but milliseconds
  * on disk. So steps are sized by the execution time of the last one, and maintenance gets about
  * half of the apply thread's time:
  *
- * - A step should take MAINTENANCE_STEP_MS, or as long as its commit if that is longer. A slow
- *   commit therefore never shrinks the steps.
+ * - A step should execute for MAINTENANCE_STEP_MS, or for as long as its commit takes if that is
+ *   longer. So a slow commit makes the steps larger, never smaller.
  * - The pause between two steps, which includes the commit, is as long as a step.
- * - A page fault counts as at least MAINTENANCE_FAULT_US. A cloud disk is fast only until it is
- *   throttled, and the flush must write most of these pages again.
+ * - A page fault counts as at least MAINTENANCE_FAULT_US, even if it was faster. A cloud disk is
+ *   fast only until it is throttled, and the flush must write most of these pages again.
  *
  * Maintenance must also keep up with writes. While work remains due, growth in the number of
  * records accumulates as *debt*. Each MAINTENANCE_DEBT_RECORDS of debt lengthens the steps by their
@@ -22,11 +23,12 @@
 
 #include "storage/machine/maintenance_meter.h"
 
-#define MAINTENANCE_STEP_MS       8u
-#define MAINTENANCE_FAULT_US      500u
-#define MAINTENANCE_WAIT_MS       100u /* Caps the pause, and the commit time used for sizing. */
-#define MAINTENANCE_MIN_RECORDS   8u   /* A step divides its budget among several queues. */
-#define MAINTENANCE_FIRST_RECORDS 32u  /* The step size while the cost per record is unknown. */
+#define MAINTENANCE_STEP_MS  8u
+#define MAINTENANCE_FAULT_US 500u
+#define MAINTENANCE_WAIT_MS  100u /* Caps the pause, and the commit time used for sizing. */
+/* The smallest step size. It is more than 1 because a step divides it among several queues. */
+#define MAINTENANCE_MIN_RECORDS   8u
+#define MAINTENANCE_FIRST_RECORDS 32u /* The step size while the cost per record is unknown. */
 #define MAINTENANCE_DEBT_RECORDS  20000u
 
 struct maintenance_pace {

@@ -5,8 +5,8 @@
 
 #include "base/core/wire.h"
 
-/* Above this size, old unsent renewals are dropped. Their polls have failed long before, after at
- * most LIMIT_NO_LEADER_WAIT_MS and LIMIT_OUTCOME_WAIT_MS. */
+/* When unsent renewals exceed this size, they are dropped ABANDONED_MS later. The polls that
+ * made them have long failed by then (LIMIT_NO_LEADER_WAIT_MS, LIMIT_OUTCOME_WAIT_MS). */
 #define MAX_UNTOLD_BYTES (1u << 20)
 #define ABANDONED_MS     30000U
 /* Sent renewals are kept at least this long, so that they can be resent to a new leader. */
@@ -46,10 +46,12 @@ static void tell_again(struct renewals *renewals, const struct renewals_view *vi
             buffer_append_slice(&renewals->untold, buffer_slice(&renewals->told[i]));
             buffer_clear(&renewals->told[i]);
         }
-        /* Resent renewals count as new, so they would pile up while connections keep breaking. */
+        /* Remove duplicates from a large queue. Resent renewals count as new and never age out,
+         * so they would pile up while connections keep breaking. */
         if (renewals->untold.size > MAX_UNTOLD_BYTES) {
             remove_repeats(&renewals->untold);
-            renewals->marked_bytes = 0; /* The renewals are no longer ordered by age. */
+            /* Sorting has mixed old and new renewals, so drop_abandoned() must start over. */
+            renewals->marked_bytes = 0;
         }
     }
 }
@@ -71,8 +73,8 @@ static void note_told(struct renewals *renewals, uint64_t now_ms)
     renewals->marked_bytes = 0;
 }
 
-/* Limit the memory of a node that cannot reach a leader. A recent renewal must stay, because its
- * poll can still be confirmed. */
+/* Drop old unsent renewals, to limit the memory of a node that cannot reach a leader. Recent
+ * ones must stay, because their polls can still succeed. */
 static void drop_abandoned(struct renewals *renewals, uint64_t now_ms)
 {
     struct buffer *untold = &renewals->untold;

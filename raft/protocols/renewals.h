@@ -32,7 +32,7 @@ struct renewals {
     /* Private. */
     struct renewals_options options;
     struct buffer untold; /* The epochs of renewals not yet sent to the leader. */
-    size_t marked_bytes;  /* The size that @untold had at @marked_ms. */
+    size_t marked_bytes;  /* The first bytes of @untold, to be dropped once @marked_ms is old. */
     uint64_t marked_ms;
     /* Recently sent renewals in two generations, the newer first. They are resent after a change
      * of term or connection. */
@@ -40,9 +40,9 @@ struct renewals {
     uint64_t told_since_ms;
     uint64_t told_term;
     uint64_t told_connection;
-    /* Bundle sequence numbers: the last bundle with a timekeeper command, and the bundle that
-     * reads must wait for because it may end a lease that has since been renewed (0 if there is
-     * none). */
+    /* @due_sequence is the last bundle with a timekeeper command. @awaited_sequence is the
+     * bundle that reads must wait for, because it may end a lease that has since been renewed; 0 if
+     * there is none. */
     uint64_t due_sequence;
     uint64_t awaited_sequence;
 };

@@ -68,7 +68,8 @@ void roster_hear(struct roster *roster, uint64_t id, const struct frame_status *
     peer->contact_ms = now_ms;
     peer->status = *status;
     if (status->feature_level < FEATURE_LEVEL_DUTIES) {
-        peer->duties = (struct member_duties){0}; /* The member may have been downgraded. */
+        /* At this level, a member reports no duties. Clear any from before a downgrade. */
+        peer->duties = (struct member_duties){0};
     }
     clock_low_hear(&peer->clock, status->wall_ms, now_ms);
     if (status->needs_state) {
@@ -96,7 +97,8 @@ struct roster_peer *roster_find(struct roster *roster, uint64_t id)
     return NULL;
 }
 
-/* Prefer a slot that was never used, because a link that is down may still belong to a member. */
+/* A new link takes a never-used slot if possible, as a link that is down may still be a
+ * member's. */
 struct roster_link *roster_link(struct roster *roster, uint64_t id)
 {
     struct roster_link *unused = NULL;

@@ -21,8 +21,9 @@ struct roster_link {
     bool is_up;
     uint64_t down_ms;    /* When the connection last went down. */
     uint64_t connection; /* The connection's serial number, unique across all links. */
-    /* From the peer's last status. Kept per link, because a node without state may not know the
-     * configuration, and then has no roster_peer entries. */
+    /* The next two fields come from the peer's last status report. They are kept per link,
+     * because a node without state may not know the configuration, and then has no roster_peer
+     * entries. */
     uint64_t heard_ms;
     uint64_t applied_index; /* 0 if no status has arrived, or the peer needs a state transfer. */
 };
@@ -41,8 +42,8 @@ struct roster_peer {
     struct clock_low clock;
     struct round_trip round_trip;
     struct journal_need journal_need;
-    /* The last time at which the member may have lacked its state, judging by its status
-     * reports; 0 before the first report. */
+    /* The last time at which the member may have lacked its state, or 0. Set by its first status
+     * report, by each report that asks for a state transfer, and by the report after such a one. */
     uint64_t unsettled_ms;
     uint64_t needed_state_ms; /* When the member last reported needing a state transfer, or 0. */
     bool state_differs;       /* A state hash mismatch with the member has been logged. */
@@ -82,7 +83,7 @@ void roster_link_down(struct roster *roster, uint64_t id, uint64_t now_ms);
 void roster_hear(struct roster *roster, uint64_t id, const struct frame_status *status,
                  uint64_t now_ms);
 
-/* Record that part of a large message arrived from @id. It may be delaying the next status. */
+/* Count a partly received message from @id as contact, as it may be delaying the next status. */
 void roster_hear_bytes(struct roster *roster, uint64_t id, uint64_t now_ms);
 
 /* Returns NULL if @id is this node, or is not a member. */

@@ -16,7 +16,8 @@ bool round_trip_is_due(const struct round_trip *round_trip, uint64_t now_ms)
            (is_settled ? ROUND_TRIP_PERIOD_MS : ROUND_TRIP_FAST_PERIOD_MS);
 }
 
-/* The round number encodes the send time, so probes need no per-probe state. The sum may wrap. */
+/* Return the round number of a probe sent at @now_ms. It encodes the send time, so probes need
+ * no per-probe state. The sum may wrap. */
 static uint64_t round_at(uint64_t first_read_round, uint64_t now_ms)
 {
     return first_read_round + (UINT64_C(1) << 63) + now_ms;

@@ -14,7 +14,7 @@
 #define ROUND_TRIP_PERIOD_MS      1000u
 #define ROUND_TRIP_FAST_PERIOD_MS 100u
 #define ROUND_TRIP_MAX_MS         10000u /* Replies that take longer are ignored. */
-#define ROUND_TRIP_NEAR_MS        5u     /* A member is far if its round trip is longer. */
+#define ROUND_TRIP_NEAR_MS        5u     /* A member with a round trip up to this counts as near. */
 #define ROUND_TRIP_MAX_TIMEOUT_MS 2000u
 
 struct round_trip {
@@ -37,7 +37,8 @@ uint64_t round_trip_probe(struct round_trip *round_trip, uint64_t first_read_rou
 void round_trip_answer(struct round_trip *round_trip, uint64_t first_read_round, uint64_t round,
                        uint64_t now_ms);
 
-/* The timeout for elections and reads: five round trips up to the maximum, but at least @min_ms. */
+/* Return the timeout for elections and reads: five round trips, capped at
+ * ROUND_TRIP_MAX_TIMEOUT_MS, but at least @min_ms. */
 unsigned round_trip_timeout_ms(unsigned round_trip_ms, unsigned min_ms);
 
 /* Return the interval between pipelined batches of writes: an eighth of @round_trip_ms, but at

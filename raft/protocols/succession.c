@@ -4,7 +4,8 @@
 /* Messages that a leader sent before it exited may still arrive for this long. */
 #define IN_FLIGHT_MS 500U
 
-/* An election takes one round trip, and its result reaches the others after half of another. */
+/* Return the delay between two voters' elections. Two round trips are enough: an election takes
+ * one, and its result reaches the others in half of another. */
 static uint64_t next_ms(const struct roster *roster)
 {
     uint64_t ms = 2 * (uint64_t)roster_farthest_voter_ms(roster);
@@ -12,8 +13,8 @@ static uint64_t next_ms(const struct roster *roster)
     return ms > MIN_NEXT_MS ? ms : MIN_NEXT_MS;
 }
 
-/* Set @place to the number of connected voters whose turn comes before this node's. Returns
- * false if too few voters are connected to elect a leader. */
+/* Set @place to the number of connected voters that start an election before this node, and
+ * @is_needed if none can win without its vote. Returns false if too few voters are connected. */
 static bool find_place_in_line(struct roster *roster, uint64_t leader_id, unsigned *place,
                                bool *is_needed)
 {
@@ -36,8 +37,9 @@ static bool find_place_in_line(struct roster *roster, uint64_t leader_id, unsign
     return n_there > n_voters / 2;
 }
 
-/* The first candidate's request can arrive before this node notices that the leader is gone. A
- * successor never skips terms (rule 26), so any later term belongs to another election. */
+/* True if @peer is the leader, or was until a vote request for the next term cleared leader_id.
+ * That request can arrive before this node notices that the leader is gone. A successor never skips
+ * terms (rule 26), so any later term belongs to an unrelated election. */
 static bool was_leader(const struct succession *succession, const struct seam_view *view,
                        uint64_t peer)
 {
@@ -64,9 +66,9 @@ bool succession_begin(struct succession *succession, struct roster *roster,
 bool succession_tick(struct succession *succession, struct seam *seam, const struct seam_view *view,
                      uint64_t now_ms)
 {
-    /* A vote request clears view->leader_id. If this node rejected the request and its vote is
-     * needed, that candidate has lost, so start now. If it granted the vote, seam_stand()
-     * refuses. */
+    /* Start early if a vote request has arrived (it clears view->leader_id) and no candidate can
+     * win without this node. Either this node rejected that candidate, which has then lost, or it
+     * granted its vote, and seam_stand() refuses. */
     const bool is_due =
         now_ms >= succession->stand_ms || (view->leader_id == 0 && succession->is_needed);
     enum status status;

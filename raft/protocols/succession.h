@@ -5,11 +5,11 @@
  * 3. If there is no leader after two round trips (at least 50 ms), the next id starts one, and so
  *    on.
  *
- * A voter that rejects a candidate with a shorter log keeps its turn, and takes it at once if that
- * candidate needed its vote. If no leader is elected, the usual election timeouts apply.
+ * A voter that rejects a candidate with a shorter log still starts its own election, at once if
+ * that candidate needed its vote. If no leader is elected, the usual election timeouts apply.
  *
- * The leader may in fact be alive. A voter that still hears from it after half a second gives up
- * its turn. A voter whose turn comes earlier causes an unnecessary election.
+ * The leader may in fact be alive. A voter that still hears from it after half a second cancels its
+ * election. An election that starts before then is unnecessary.
  *
  * For the consensus thread only. */
 #ifndef HOLDFAST_RAFT_SUCCESSION_H
@@ -30,12 +30,12 @@ struct succession {
 };
 
 /* Report that the process of @peer has exited. Returns true if it was the leader and this node
- * has scheduled its turn to start an election, which may be due immediately. */
+ * has scheduled its own election, which may be due immediately. */
 bool succession_begin(struct succession *succession, struct roster *roster,
                       const struct seam_view *view, uint64_t peer, uint64_t now_ms);
 
-/* Start an election if it is this node's turn. Returns true if it did, which makes @view stale.
- * Call this in each loop iteration. */
+/* Start this node's scheduled election if it is due. Returns true if it was started, which makes
+ * @view stale. Call this in each loop iteration. */
 bool succession_tick(struct succession *succession, struct seam *seam, const struct seam_view *view,
                      uint64_t now_ms);
 

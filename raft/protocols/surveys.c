@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-/* A large report takes several round trips, because of TCP slow start on an idle connection. */
+/* Round trips added to the timeout. A large report takes several, because of TCP slow start. */
 #define ROUND_TRIPS 3u
 
 static struct member_survey *survey_of(struct link *link)

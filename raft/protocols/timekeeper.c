@@ -25,13 +25,15 @@
 #include "storage/state/change.h"
 #include "storage/tasks/look.h"
 
-#define LOOK_MS  100u
-#define LATE_MS  250u  /* A longer pause may have delayed renewals, so leases are extended. */
-#define STALL_MS 1000u /* A longer pause may have made polls fail, so all TTLs restart. */
+#define LOOK_MS 100u
+/* After a longer stall of this node, leases are extended, as renewals may have been delayed. */
+#define LATE_MS 250u
+/* After a longer stall, all TTLs restart, because polls may have failed. */
+#define STALL_MS 1000u
 /* Leases that expire together are ended in batches, because writes wait while a batch executes. */
 #define STEP_LEASES 100u
 #define STEP_MS     10u
-#define AGAIN_MS    1000u /* The delay before an expiry or schedule run is offered again. */
+#define AGAIN_MS    1000u /* Delay before retrying a lease expiry or a schedule run. */
 
 struct timekeeper {
     struct store *store;
@@ -48,7 +50,7 @@ struct timekeeper {
     uint64_t ended_term;
     uint64_t stepped_ms; /* When the last batch of expired leases was taken. */
     struct buffer due;
-    uint64_t time_ms;    /* The time by which schedules run; 0 if unknown. */
+    uint64_t time_ms;    /* The time that decides which schedules are due; 0 if unknown. */
     uint64_t time_at_ms; /* The monotonic time at which @time_ms was sampled. */
     uint64_t heard_ms;   /* When the consensus thread last called timekeeper_take(). */
     char missing_zone[MEMBER_TIME_ZONE_BYTES + 1];
@@ -63,7 +65,7 @@ struct timekeeper {
     uint64_t forgiven_ms;  /* Leases have been extended for pauses up to this time. */
     uint64_t run_revision; /* The state revision of the last command for schedules. */
     uint64_t run_ms;
-    /* The highest schedule time since replanning began; 0 restarts replanning. */
+    /* The highest time seen, to detect that it went back. 0 makes all schedules be replanned. */
     uint64_t highest_ms;
     bool is_replanning;
     struct buffer replanned; /* The position that replanning has reached. */
@@ -125,10 +127,11 @@ static enum status follow_change(struct timekeeper *keeper, const struct change 
     if (status == STATUS_OK) {
         add(keeper, epoch, ttl_ms);
     }
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status; /* The lease has ended since. */
+    /* STATUS_NOT_FOUND is no error: the lease has ended since this change. */
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-/* Returns STATUS_NOT_FOUND if the change log no longer reaches back to known_revision. */
+/* Add new leases from the change log. STATUS_NOT_FOUND if it no longer reaches known_revision. */
 static enum status follow_changes(struct timekeeper *keeper)
 {
     uint64_t newest = keeper->view.state->revision;
@@ -182,7 +185,7 @@ static enum status keep_existing(struct timekeeper *keeper, uint64_t *epochs, si
     return status;
 }
 
-/* Offer the expired leases to the consensus thread, except those that no longer exist. */
+/* Queue the expired leases for timekeeper_take(), except those that no longer exist. */
 static enum status find_ended(struct timekeeper *keeper)
 {
     uint64_t epochs[LIMIT_ENDED_LEASES];
@@ -203,8 +206,8 @@ static enum status find_ended(struct timekeeper *keeper)
     return status;
 }
 
-/* Advance to the next page only once this one needs no correction, because a command may be
- * lost. */
+/* Put corrected run times for one page of schedules into @runs. Move on to the next page only
+ * once this one needs no correction, because the correcting command may be lost. */
 static enum status replan(struct timekeeper *keeper, uint64_t time_ms, struct runs_operation *runs)
 {
     struct buffer next = BUFFER_EMPTY;
@@ -231,8 +234,8 @@ static void watch_time(struct timekeeper *keeper, uint64_t time_ms)
     keeper->highest_ms = time_ms > keeper->highest_ms ? time_ms : keeper->highest_ms;
 }
 
-/* Offer a command for the due schedules. If the state has not changed since the last such
- * command, wait AGAIN_MS before offering its runs again. */
+/* Queue a command that runs the due schedules. If the state has not changed since the last such
+ * command, wait AGAIN_MS before repeating it. */
 static enum status find_schedules(struct timekeeper *keeper, uint64_t time_ms)
 {
     struct schedule_run runs[LIMIT_SCHEDULE_RUNS];
@@ -261,7 +264,7 @@ static enum status find_schedules(struct timekeeper *keeper, uint64_t time_ms)
     return status;
 }
 
-/* Find new work only if the previous offer has been taken. Expired leases come before schedules. */
+/* Look for expired leases, then for due schedules, unless work still awaits timekeeper_take(). */
 static enum status find_due(struct timekeeper *keeper)
 {
     enum status status = STATUS_OK;
@@ -298,8 +301,8 @@ static enum status look(struct timekeeper *keeper, bool is_new)
     return status;
 }
 
-/* The whole process may have stalled, or only the consensus thread, which delivers the renewals.
- * Extend all leases by the length of the pause, or restart their TTLs if it exceeds STALL_MS. */
+/* Make up for a stall of the whole process, or of the consensus thread, which delivers renewals.
+ * Extend all leases by its length, or restart their TTLs if it exceeds STALL_MS. */
 static void forgive_pause(struct timekeeper *keeper)
 {
     uint64_t now_ms = keeper->now_ms;

@@ -28,17 +28,17 @@ void timekeeper_close(struct timekeeper *keeper); /* Accepts NULL. */
 
 /* Consensus thread only. Set the term in which this node leads, or 0 if it is not the leader. */
 void timekeeper_lead(struct timekeeper *keeper, uint64_t term);
-/* Consensus thread only. Set the time by which schedules run to @time_ms, sampled at the
- * monotonic time @now_ms. If @time_ms is 0, no schedule runs. */
+/* Consensus thread only. Set the time that decides which schedules are due. @time_ms was sampled
+ * at the monotonic time @now_ms. If @time_ms is 0, no schedule runs. */
 void timekeeper_set_time(struct timekeeper *keeper, uint64_t time_ms, uint64_t now_ms);
 
 /* Renew these leases; callable from any thread while this node leads. Returns true if
  * timekeeper_take() may already have returned a command that ends one of them. */
 bool timekeeper_renew(struct timekeeper *keeper, const uint64_t *epochs, size_t n, uint64_t now_ms);
 
-/* Append the next command to propose to @command, or return false if there is none. The command
- * ends no lease that was renewed before this call. If it has no effect, its work is offered again
- * later. The consensus thread must call this at least ten times a second. */
+/* Append the next command to be proposed to @command, or return false if there is none. The
+ * command never ends a lease that was renewed before this call. If it has no effect, a later call
+ * returns its work again. The consensus thread must call this at least ten times a second. */
 bool timekeeper_take(struct timekeeper *keeper, uint64_t now_ms, struct buffer *command);
 
 /* Get the time zone that this leader lacks for a due schedule, or "". Callable from any thread. */
