@@ -11,7 +11,7 @@ _Static_assert(LOG_AGE_MARKS > LIMIT_LOG_AGE_MS / MARK_MS + 2, "a mark is as old
 void log_age_load(struct log_age *age, uint64_t index, uint64_t time_ms)
 {
     while (age->n_marks > 0 && age->marks[age->n_marks - 1].index >= index) {
-        age->n_marks--; /* The entries from @index on were overwritten. */
+        age->n_marks--; /* Drop this mark: its entry is overwritten by the one at @index. */
     }
     age->newest_ms = time_ms;
     if (age->n_marks > 0 && time_ms < age->marks[age->n_marks - 1].time_ms + MARK_MS) {
@@ -30,8 +30,8 @@ void log_age_append(struct log_age *age, uint64_t index, uint64_t time_ms)
 {
     log_age_load(age, index, time_ms);
     if (age->checkpoint_ms == 0) {
-        /* Start the interval now instead of taking a checkpoint right after startup. Members
-         * that start a little later may still need the old entries. */
+        /* Start the checkpoint interval now. A checkpoint right after startup would remove old
+         * entries, which members that start a little later may still need. */
         age->checkpoint_ms = time_ms;
     }
 }

@@ -4,7 +4,7 @@
 #include "base/core/limits.h"
 #include "base/core/wire.h"
 
-/* Entries are added to a frame up to this size; a single one may be larger. */
+/* Entries are added to a frame until it reaches this size, which the last one may exceed. */
 #define FULL_BYTES (2u << 20)
 
 /* The encoded size of an entry, excluding its data. */

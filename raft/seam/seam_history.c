@@ -5,10 +5,10 @@
 
 #define TERM_EPOCH_S 1577836800U /* 2020-01-01. */
 
-/* A node that has known no leader since startup may be running on an old copy of its disk, so
- * the next terms may already have been used. Skipping to the time in seconds gets past them. A new
- * cluster (term 1) skips nothing. Terms must fit in 32 bits even with a wrong clock
- * (raft/protocols/drafts.c). */
+/* Return how many terms an election skips, so that the new term is the seconds since 2020 (rule
+ * 26). Only a node that has known no leader since startup skips: it may be running on an old copy
+ * of its disk, so the next terms may have been used already. A new cluster (term 1) does not skip.
+ * Nor does a node whose clock is so wrong that the term could outgrow 32 bits (drafts.c). */
 uint64_t seam_terms_to_skip(const struct seam *seam, uint64_t term)
 {
     const bool has_known_leader = seam->heard_term != 0 || seam->leader_term != 0;
@@ -55,8 +55,9 @@ static bool contains(const struct seam *seam, struct seam_entry entry)
     return entry.term != 0 && seam_term_of(seam, entry.index) == entry.term;
 }
 
-/* The entry remembered from an earlier process counts only if the log still contains it.
- * Otherwise this node has no copy to protect, and a conflict would serve no purpose. */
+/* Return the newest committed entry on this node's disk. The one that an earlier process
+ * remembered counts only if the log still contains it: otherwise there is nothing to protect from
+ * conflicts. */
 struct seam_entry seam_kept(struct seam *seam)
 {
     const struct seam_entry none = {.index = 0};
@@ -76,8 +77,9 @@ struct seam_entry seam_settled(struct seam *seam)
     return later(later(kept, entry_at(seam, seam->commit_index)), state);
 }
 
-/* Return the committed term at @index, which is below @settled, or 0 if unknown. The log alone
- * is not proof: after a state transfer, it may hold entries that were never committed. */
+/* Return the term of the committed entry at @index, or 0 if unknown. @index is below @settled,
+ * the newest committed entry. The log is trusted only up to the commit index, or if it contains
+ * @settled: after a state transfer, it may hold entries that were never committed. */
 static uint64_t committed_term(struct seam *seam, struct seam_entry settled, uint64_t index)
 {
     uint64_t noted = index < seam->raft.trail.snapshot.index ? terms_find(&seam->terms, index) : 0;
@@ -114,8 +116,8 @@ bool seam_contradicts(struct seam *seam, struct seam_entry entry)
     return contradicts(seam, seam_settled(seam), entry);
 }
 
-/* Terms never decrease along the log, so checking can stop at the first entry at or after
- * @settled. */
+/* True if @append conflicts with this node's committed entries, which end at @settled. Terms
+ * never decrease along the log, so the check stops at the first entry at or after @settled. */
 static bool appends_other_history(struct seam *seam, struct seam_entry settled,
                                   const struct raft_append_entries *append)
 {
@@ -130,7 +132,8 @@ static bool appends_other_history(struct seam *seam, struct seam_entry settled,
     return true;
 }
 
-/* A leader whose term is below the settled entry's is merely stale, which is not a fork. */
+/* True if a leader's @message conflicts with this node's committed entries. Messages from an
+ * outdated term do not count: their sender is merely a stale leader, which is not a fork. */
 bool seam_is_of_other_history(struct seam *seam, const struct raft_message *message)
 {
     const struct raft_install_snapshot *install = &message->install_snapshot;

@@ -65,9 +65,9 @@ void seam_peer_sending(struct seam *seam, uint64_t id)
     }
 }
 
-/* Ignore small changes, because libraft redraws its randomized timeout at each one. With
- * frequent redraws, all nodes' timers would expire near the low end of the range, and so at the
- * same time. */
+/* Ignore small changes of the timeout, because libraft draws a new random timeout at each
+ * change. With frequent draws, all nodes would time out near the low end of the range, and so at
+ * the same time. */
 void seam_set_election_timeout(struct seam *seam, unsigned timeout_ms)
 {
     const unsigned current_ms = seam->raft.election_timeout;
@@ -80,9 +80,9 @@ void seam_set_election_timeout(struct seam *seam, unsigned timeout_ms)
     }
 }
 
-/* Followers never message each other, and libraft connects only on first use, which takes two
- * round trips. It also loses its first message to a restarted node, which could be a vote. So send
- * a response with term 0, which every node ignores. */
+/* Keep libraft's connection to @id open for elections, by sending a response with term 0, which
+ * every node ignores. Followers otherwise never message each other. libraft would need two round
+ * trips to connect, and would lose its first message to a restarted node, which could be a vote. */
 void seam_keep_connected(struct seam *seam, uint64_t id)
 {
     const struct raft_server *server = seam_server(seam, id);

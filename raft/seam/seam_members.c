@@ -47,9 +47,9 @@ static enum status order_transfer(struct seam *seam, uint64_t id)
     return seam_status(rv);
 }
 
-/* A transfer must wait until the successor has stored the whole log. libraft would send
- * TimeoutNow after the next acknowledgment, and a successor that is still writing later entries
- * ignores it. */
+/* True if the successor @id has stored the whole log, which a transfer must wait for. libraft
+ * alone would send TimeoutNow after the next acknowledgment, and a successor that is still writing
+ * later entries ignores that message. */
 static bool has_stored_log(struct seam *seam, uint64_t id)
 {
     if (MUTATION(handover_without_waiting)) {
@@ -108,7 +108,7 @@ static bool has_voted_for_successor(const struct seam *seam)
     return seam->heard_term != seam->raft.current_term && seam->raft.voted_for != 0;
 }
 
-/* libraft starts an election at once on TimeoutNow, so fake that message from the old leader. */
+/* Start an election at once, by passing libraft a fake TimeoutNow from the old leader. */
 enum status seam_stand(struct seam *seam, uint64_t leader_id)
 {
     struct raft *raft = &seam->raft;
@@ -152,8 +152,9 @@ bool seam_allows_ballot(const struct seam *seam, const struct raft_message *mess
            seam->options.allows_ballot(seam->options.data, &ballot);
 }
 
-/* Pre-vote keeps the early election from disturbing a live leader. The speed-up ends one
- * election timeout after startup, because a slow network needs the full timeout for an election. */
+/* Shorten the election timeout to FIRST_ELECTION_MS while a starting node knows no leader.
+ * Pre-vote keeps the early election from disturbing a live leader. This ends one election timeout
+ * after startup, because a slow network needs the full timeout for an election. */
 void seam_hasten_first_election(struct seam *seam)
 {
     struct raft *raft = &seam->raft;
@@ -171,13 +172,15 @@ void seam_hasten_first_election(struct seam *seam)
     }
     if (now_ms < seam->hasten_until_ms && timeout_ms > FIRST_ELECTION_MS &&
         now_ms - raft->election_timer_start >= drawn_ms * FIRST_ELECTION_MS / timeout_ms) {
-        raft->election_timer_start = now_ms - drawn_ms; /* May wrap; only differences count. */
+        /* Make the timer expire now. The subtraction may wrap, but libraft uses only
+         * differences. */
+        raft->election_timer_start = now_ms - drawn_ms;
     }
 }
 
-/* Force a pre-vote before each new election attempt. libraft runs at most one, and none after a
- * leadership transfer. It would then start and persist a new term for each attempt, several times a
- * second while no majority is reachable. */
+/* Force a pre-vote before each new election attempt. libraft itself runs one only before the
+ * first attempt, and none after a leadership transfer. Without a reachable majority, it would start
+ * and persist a new term several times a second. */
 void seam_ask_before_standing(struct seam *seam)
 {
     struct raft *raft = &seam->raft;
@@ -229,7 +232,7 @@ static enum status end_change(struct seam *seam, struct raft_change *request, in
         return rv == 0 ? STATUS_OK : STATUS_IO;
     }
     if (seam->raft.legacy.change == request) {
-        /* libraft leaves the failed change pending, which would block all later ones. */
+        /* Clear the failed change. libraft leaves it pending, which would block all later ones. */
         seam->raft.legacy.change = NULL;
     }
     raft_free(request);

@@ -10,8 +10,9 @@ struct window *seam_window(const struct seam *seam, struct seam_peer *peer)
     return &peer->window;
 }
 
-/* libraft has one in-flight limit for all members, and takes a reference to each entry that it
- * offers. With a fixed high limit, a dead member would add that cost to every proposal. */
+/* Set libraft's limit on entries in flight, which all members share, to just what the responding
+ * members need. libraft takes a reference to each entry that it tries to send, so with a fixed high
+ * limit, a dead member would slow down every proposal. */
 void seam_limit_offers(struct seam *seam)
 {
     const struct raft_configuration *configuration = &seam->raft.configuration;
@@ -45,10 +46,11 @@ static uint64_t free_bytes_of(struct seam *seam, const struct window *window)
             used += seam->sizes[index % SEAM_SIZES];
         }
     } else if (n_in_flight > 1) {
-        return 0; /* The sizes of the entries in flight are no longer known. */
+        /* Treat the window as full, because the sizes of the entries in flight are forgotten. */
+        return 0;
     } else if (n_in_flight == 1) {
-        /* Count the one entry in flight instead of waiting for an empty window. The window may
-         * never drain, because a second entry is always allowed. */
+        /* The size of the only entry in flight is still known. Treating the window as full here
+         * could last forever: a second entry is always allowed, so the window may never drain. */
         used = window->last_bytes;
     }
     return used < seam->options.window_bytes ? seam->options.window_bytes - used : 0;
@@ -93,7 +95,8 @@ void seam_note_response(struct seam *seam, struct raft_message *response)
     if (result->last_log_index > last_index) {
         result->last_log_index = last_index;
     }
-    /* With a hint below the match index, libraft would rewind there and get stuck (rule 8). */
+    /* Raise a rejection's last_log_index to the match index. libraft would otherwise rewind to
+     * the lower index, and get stuck there (rule 8). */
     if (result->rejected != 0 && result->last_log_index < window->match_index) {
         result->last_log_index = window->match_index;
     }

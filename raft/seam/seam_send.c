@@ -8,7 +8,7 @@
 #include "base/core/mutation.h"
 #include "raft/log/loaded.h"
 
-/* The bytes charged for a message, in addition to its entries. */
+/* The size that a message counts for in a peer's queue, excluding its entries. */
 #define MESSAGE_OVERHEAD_BYTES 128u
 
 struct send {
@@ -79,7 +79,7 @@ static uint64_t hint_for(struct seam *seam, uint64_t rejected)
     if (rejected > last || rejected <= common) {
         return last;
     }
-    /* After a restart, only the state shows how much is committed. */
+    /* Entries in the state are committed too. After a restart, libraft does not know that yet. */
     if (executed > common && executed < rejected) {
         common = executed;
     }
@@ -93,9 +93,8 @@ static void amend(struct seam *seam, struct raft_message *message)
     struct raft_install_snapshot *install = &message->install_snapshot;
     struct raft_append_entries_result *result = &message->append_entries_result;
 
-    /* A rejected candidate must learn of a higher term, even in a pre-vote. Otherwise a node
-     * with a long log and a low term, and one with a short log and a high term, reject each other
-     * forever. */
+    /* Put this node's higher term into a rejected pre-vote. Otherwise a node with a long log and
+     * a low term, and one with a short log and a high term, reject each other forever. */
     if (message->type == RAFT_REQUEST_VOTE_RESULT && vote->pre_vote && !vote->vote_granted &&
         vote->term < seam->raft.current_term) {
         vote->term = seam->raft.current_term;
@@ -103,13 +102,13 @@ static void amend(struct seam *seam, struct raft_message *message)
     if (MUTATION(votes_for_all) && message->type == RAFT_REQUEST_VOTE_RESULT && !vote->pre_vote) {
         vote->vote_granted = true;
     }
-    /* libraft may have taken last_term from an older checkpoint than the one it then loaded. */
+    /* Use the term of the checkpoint being sent. libraft may have filled in an older one's. */
     if (message->type == RAFT_INSTALL_SNAPSHOT && install->last_index == seam->loaded_index) {
         install->last_term = seam->loaded_term;
     }
-    /* When libraft rejects entries beyond the end of its log, it leaves last_log_index
-     * uninitialized. The leader could then back up so far that it offers a state transfer instead
-     * of entries. */
+    /* Set last_log_index in a rejection. libraft leaves it uninitialized if the entries are
+     * beyond the end of its log. The leader could then back up so far that it starts a state
+     * transfer. */
     if (message->type == RAFT_APPEND_ENTRIES_RESULT && result->rejected != 0) {
         result->last_log_index = hint_for(seam, result->rejected);
         if (MUTATION(rule8_wrong_hint)) {
@@ -119,12 +118,11 @@ static void amend(struct seam *seam, struct raft_message *message)
 }
 
 /* True if this leader is the sole voter, and @message has a configuration that it has not
- * persisted.
+ * persisted. Such a message is dropped, and the entry is resent once it is persisted.
  *
- * Such a message must be held back. If the leader lost the entry in a crash and the former voter
- * had it, the leader would need that node's vote, which is denied to a shorter log, while that node
- * would never campaign itself. The entry is resent once persisted. With more voters, the others can
- * elect a leader. */
+ * Otherwise the leader could lose the entry in a crash, while the former voter keeps it. The leader
+ * would need that node's vote again, but be denied it for its shorter log. That node is no longer a
+ * voter, so it would never campaign itself. With more voters, the others can elect a leader. */
 static bool tells_unstored_change(const struct seam *seam, const struct raft_message *message)
 {
     const struct raft_append_entries *append = &message->append_entries;
@@ -142,8 +140,8 @@ static bool tells_unstored_change(const struct seam *seam, const struct raft_mes
     return false;
 }
 
-/* A node that awaits a state transfer sends only vote rejections, so that it never counts toward
- * a majority. */
+/* False if @message must be dropped. In particular, a node that awaits a state transfer sends
+ * only vote rejections, so that it never counts toward a majority. */
 static bool may_send(const struct seam *seam, const struct raft_message *message)
 {
     if (message->type == RAFT_REQUEST_VOTE && !seam_allows_ballot(seam, message)) {
@@ -168,7 +166,8 @@ static void on_sent(struct raft_io_send *real, int rv)
     cb(request, rv);
 }
 
-/* Only AppendEntries is limited: libraft resends dropped entries, and other messages are small. */
+/* True if @message must be dropped because too much is queued for @peer. This applies only to
+ * AppendEntries: libraft resends dropped entries, and other messages are small. */
 static bool is_queue_full(const struct seam *seam, const struct seam_peer *peer,
                           const struct raft_message *message)
 {
@@ -204,8 +203,8 @@ static bool is_told(struct seam *seam, const struct raft_message *message)
     if (message->type != RAFT_APPEND_ENTRIES_RESULT) {
         return false;
     }
-    /* This bug is planted on both the leader and the follower side, because either side's check
-     * alone would end the message loop. */
+    /* For tests: a planted bug that makes leader and follower exchange messages endlessly. It
+     * also disables the leader's check, because either check alone would end that loop. */
     if (MUTATION(announced_without_end)) {
         return false;
     }
@@ -250,8 +249,8 @@ static enum seam_route route_append(struct seam *seam, struct send *send, struct
 
     seam->append_version = append->version;
     seam_trim_offer(seam, window, append);
-    /* An empty message here is useful only as a heartbeat, and libraft counts it as one. So drop
-     * it only if the member was sent another message recently. */
+    /* Drop an empty message that a proposal or a rewind caused, but only if the member was sent
+     * a message recently. Otherwise it is needed, because libraft counts it as a heartbeat. */
     if (append->n_entries == 0 && (seam->is_proposing || seam->is_rewinding) &&
         seam->io->time(seam->io) - peer->sent_ms < seam->options.heartbeat_ms / 2) {
         return SEAM_ROUTE_TAKEN;
@@ -283,7 +282,7 @@ int seam_on_send(struct raft_io *io, struct raft_io_send *request,
     route = peer != NULL && message->type == RAFT_APPEND_ENTRIES
                 ? route_append(seam, send, peer, &amended)
                 : route_message(seam, send, peer, &amended);
-    if (route != SEAM_ROUTE_IO) { /* libraft expects no callback during send(). */
+    if (route != SEAM_ROUTE_IO) { /* Defer the callback: libraft expects none during send(). */
         queue_push(route == SEAM_ROUTE_TAKEN ? &seam->taken : &seam->unsent, &send->link);
     }
     return 0;

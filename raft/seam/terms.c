@@ -28,7 +28,7 @@ void terms_note(struct terms *terms, uint64_t index, uint64_t term)
         terms->n--;
     }
     if (terms_newest(terms) == term) {
-        /* Terms never decrease, so any skipped entries have this term too. */
+        /* Extend the range. Terms never decrease, so the entries in between have this term too. */
         terms->ranges[terms->n - 1].last = index;
         return;
     }

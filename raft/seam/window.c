@@ -68,7 +68,7 @@ static unsigned count_allowed(const struct window *window, const struct raft_app
     unsigned n = 0;
 
     if (append->prev_log_index > window->sent_index) {
-        return 0; /* The member would lack the entries before these. */
+        return 0; /* Send nothing: the member would lack the entries before these. */
     }
     for (; n < append->n_entries && n_in_flight + n < limit; n++) {
         bytes += append->entries[n].buf.len;
@@ -76,7 +76,9 @@ static unsigned count_allowed(const struct window *window, const struct raft_app
             break;
         }
         if (n > 0 && append->entries[n].type == RAFT_CHANGE) {
-            break; /* The member would drop the rest of the message (rule 8). */
+            /* A configuration must be the first entry of its message, or the member would drop
+             * it and the rest of the message (rule 8). */
+            break;
         }
     }
     return n;

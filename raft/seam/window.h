@@ -18,7 +18,7 @@
 
 #include <raft.h>
 
-#define WINDOW_MIN_ENTRIES  2u /* This many may be in flight, whatever their size. */
+#define WINDOW_MIN_ENTRIES  2u /* This many entries may be in flight, whatever their size. */
 #define WINDOW_TEST_ENTRIES 8u
 #define WINDOW_MAX_ENTRIES  1024u
 #define WINDOW_SILENT_MS    1000u /* After a longer silence, a member gets only empty messages. */
@@ -34,8 +34,8 @@ struct window {
     uint64_t match_index; /* The last entry that the member acknowledged. */
     uint64_t sent_index;  /* The last entry that the member has or was sent; 0 if unknown. */
     uint64_t last_bytes;  /* The size of the entry that was sent last. */
-    /* Set if libraft may count unsent entries as sent. The owner then rewinds libraft and clears
-     * this flag. */
+    /* Set if libraft may count unsent entries as sent. seam_replication.c then makes libraft
+     * offer them again, and clears this flag. */
     bool has_withheld;
     bool has_responded;
     uint64_t responded_ms;
