@@ -1,6 +1,6 @@
 #include "raft/net/arrivals.h"
 
-#include <linux/tcp.h> /* glibc's struct tcp_info lacks the counters. */
+#include <linux/tcp.h> /* glibc's struct tcp_info lacks tcpi_data_segs_in. */
 #include <netinet/in.h>
 #include <sys/socket.h>
 #include <sys/stat.h>

@@ -166,7 +166,7 @@ static enum status write_file(const struct known_places *places, struct slice te
         return files_error("write", places->new_path, error);
     }
     status = files_write(fd, text, places->new_path, error);
-    (void)close(fd); /* The file is only a cache, and load() skips invalid lines. */
+    (void)close(fd); /* Errors are harmless: this is a cache, and load() skips invalid lines. */
     if (status == STATUS_OK && rename(places->new_path, places->path) != 0) {
         status = files_error("replace", places->path, error);
     }

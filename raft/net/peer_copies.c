@@ -7,7 +7,7 @@
 #include "base/net/address.h"
 
 /* If the old connection still delivers frames this long after a second process first connected,
- * they are not merely delayed: both processes are running. */
+ * both processes must be running. Earlier frames could merely have been delayed. */
 #define PROOF_MS   3000u
 #define WARNING_MS 300000u
 
@@ -20,8 +20,9 @@ static bool is_other_process(const struct member *member, const struct frame_hel
     if (origin->ss_family == AF_UNSPEC || address_is_same(origin, &member->origin)) {
         return false;
     }
-    /* One process can have several source addresses. But it opens a second control connection
-     * only to change keys, so a second one with the same key must come from another process. */
+    /* A different source address proves nothing, as one process can have several. But a process
+     * opens a second control connection only to change keys, so one with the same key is a copy's.
+     * Other connections are a copy's if they come from the address where a copy was seen. */
     return hello->purpose == PURPOSE_CONTROL
                ? strcmp(key, channel_key(member->in)) == 0
                : member->copy_since_ms != 0 && address_is_same(origin, &member->copy_origin);
@@ -41,8 +42,8 @@ enum status peer_check_copy(struct member *member, const struct frame_hello *hel
     }
     member->copy_called_ms = now_ms;
     member->copy_origin = *origin;
-    /* Start warning at half of PROOF_MS. The copy exits at its first PEER_IS_COPY refusal, which
-     * would otherwise leave the other members without a warning. */
+    /* Record the copy for warnings already at half of PROOF_MS. It exits at its first
+     * PEER_IS_COPY refusal by any member, so the other members would otherwise never warn of it. */
     if (member->heard_ms >= member->copy_since_ms + PROOF_MS / 2) {
         member->copy_refused_ms = now_ms;
     }

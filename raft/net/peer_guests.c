@@ -1,15 +1,15 @@
 /* Handles guests: incoming connections that are not yet known to be a member's.
  *
  * 1. peer_guest_comes() accepts one, and waits a limited time for the TLS handshake, if any, and
- *    for HELLO (the "greeting").
+ *    for HELLO.
  * 2. on_hello() validates the HELLO and replies with WELCOME or REFUSED.
  * 3. The connection is passed on to its member, to libraft or to state transfer. Or it stays a
  *    guest, as a "visitor" that forms or joins a cluster.
  *
- * Anyone can connect and send anything, so greetings are limited in number, size and time, and log
- * lines are rate-limited. At the limit, the oldest unauthenticated greeting is dropped first.
- * Members greet immediately, so they get through a flood. TLS handshakes are costly, so only a few
- * start per loop iteration. */
+ * Anyone can connect and send anything, so the number of guests, the size of a HELLO and the rate
+ * of log lines are limited. With too many guests, the oldest unauthenticated one that has sent no
+ * HELLO is dropped first. Members send HELLO immediately, so they get through a flood. TLS
+ * handshakes are costly, so only a few start per loop iteration. */
 #include "raft/net/peer_private.h"
 
 #include <inttypes.h>
@@ -306,7 +306,8 @@ static void give_away(struct guest *guest, const struct frame_hello *hello)
         if (member != NULL) {
             arrivals_watch(&member->raft_in, socket.fd);
         }
-        peers->options.on_raft(peers->options.data, id, socket.fd); /* Never encrypted. */
+        /* The plain descriptor is enough, because PURPOSE_RAFT connections are never encrypted. */
+        peers->options.on_raft(peers->options.data, id, socket.fd);
     }
 }
 

@@ -14,7 +14,7 @@
 #include "base/net/authority_file.h"
 #include "base/net/invitation.h"
 
-/* Initialize it before other threads use it, and do not change it afterwards. */
+/* Initialize this struct before other threads use it, and do not change it afterwards. */
 struct peer_keys {
     struct authority_file *authority; /* NULL if this node never has an authority. */
     struct invitation invitation;     /* A joining node's invitation; unset if its name is empty. */

@@ -18,26 +18,27 @@ struct member {
     /* The latest connection that the member made for libraft. */
     struct arrivals raft_in;
     uint64_t retry_at_ms;
-    /* Set when "out" has just broken. An exiting process may close its listener last, and so
-     * reset the next dial instead of refusing it. That dial is therefore retried once,
-     * immediately. */
+    /* Set when "out" has just broken. If the next dial then fails without being refused, it is
+     * retried once, immediately. An exiting process may close its listener last, so that it resets
+     * that dial, and refuses only the retry. */
     bool may_be_exiting;
     /* Since the last dial, the member has connected to us while "out" was down. So it is running
      * and knows this node, and the backoff after a failure or refusal can be skipped. */
     bool has_called;
     uint64_t up_ms; /* When "out" was established. */
     uint64_t replace_at_ms;
-    uint64_t old_out_ms; /* Since when the key of "out" is gone; 0 if it is still valid. */
+    uint64_t old_out_ms; /* When this node found that it no longer has the key of "out", or 0. */
     uint64_t old_in_ms;
-    /* The address that the member last connected from, and the one where it was last reached,
-     * possibly before a restart. ss_family is AF_UNSPEC if the address is unknown. */
+    /* @origin is the source IP address of the member's last control connection, with its
+     * advertised port. @reached is where this node last reached the member, possibly in an earlier
+     * run. In both, ss_family is AF_UNSPEC if the address is unknown. */
     struct sockaddr_storage origin;
     struct sockaddr_storage reached;
     bool is_suggested; /* The last dial used the address from options.suggest(). */
     /* The listen address advertised by the process behind "in", and when it last sent a frame. */
     char in_address[LIMIT_ADDRESS_BYTES + 1];
     uint64_t heard_ms;
-    /* Another process with this member's id; see peer_copies.c. */
+    /* The next fields describe a "copy": another process with this member's id (peer_copies.c). */
     struct sockaddr_storage copy_origin;
     uint64_t copy_since_ms; /* Start of the copy's latest series of connections; 0 if none. */
     uint64_t copy_called_ms;
