@@ -14,7 +14,8 @@
  * follows both success and failure. */
 #define TRUNCATED_TRACE        "uv truncate work cb ok"
 #define TRUNCATION_ENDED_TRACE "uv truncate after work cb status:0"
-/* Trace message of uv_finalize.c when closing fails. The file name and the cause follow it. */
+/* Prefix of libraft's trace message (uv_finalize.c) when it fails to close a log segment. The
+ * file name and the cause follow. */
 #define NOT_CLOSED_TRACE "truncate segment "
 
 static _Noreturn void stop(const char *failure, const char *detail)

@@ -1,4 +1,4 @@
-/* Checks for Linux asynchronous I/O, which libraft needs to write the log. Any thread. */
+/* Checks for Linux asynchronous I/O, which libraft needs to write the log. Thread-safe. */
 #ifndef HOLDFAST_RAFT_LOG_KERNEL_AIO_H
 #define HOLDFAST_RAFT_LOG_KERNEL_AIO_H
 

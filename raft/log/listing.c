@@ -1,6 +1,6 @@
-/* If libraft's UvList() cannot read the directory of the log, it leaves its results uninitialized,
- * and two of its callers free them. A statically linked libraft calls this wrapper instead
- * (configure.ac: -Wl,--wrap). With a shared libraft, this file is not linked into the program. */
+/* Wraps libraft's UvList(), to set its results to NULL if it cannot read the log's directory. It
+ * leaves them uninitialized then, and two of its callers free them. The wrapper is used only with a
+ * statically linked libraft (configure.ac: -Wl,--wrap). */
 #include <stddef.h>
 #include <string.h>
 

@@ -43,15 +43,16 @@ bool log_batch_is_in(struct slice bytes);
 /* Classifies the bytes after the last valid batch of an open segment, from harmless to fatal.
  *
  * After a power cut, any subset of the last write's sectors may have been persisted; the others
- * still hold the segment's preallocated zeros. So a bad batch "looks torn" if its part in some
- * sector is all zeros. */
+ * still hold the segment's preallocated zeros. So a bad batch "looks torn" if, in at least one
+ * sector, all of its bytes are zero. */
 enum log_end_kind {
     LOG_END_WHOLE,     /* Only zeros follow. */
     LOG_END_TORN,      /* A batch that looks torn: a normal crash. */
     LOG_END_BAD,       /* A bad batch that is not torn. It may have been acknowledged. */
     LOG_END_TRUNCATED, /* The file ends within a batch. */
-    LOG_END_HOLE,      /* Valid batches follow a torn one; one write can hold several batches. */
-    LOG_END_DAMAGED,   /* Valid batches follow a bad one that is not torn. */
+    /* Valid batches follow a torn one. A crash can cause this, as one write can hold several. */
+    LOG_END_HOLE,
+    LOG_END_DAMAGED, /* Valid batches follow a bad one that is not torn. */
 };
 
 /* Classify the end of the segment file @content. The bytes from @offset on must not start with a

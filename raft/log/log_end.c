@@ -71,8 +71,8 @@ static enum status examine(const struct log_end_options *options, struct finding
     if (status == STATUS_OK) {
         describe_end(findings);
     }
-    /* Treat an unknown segment format as damage. A newer release with a different format would
-     * have raised the feature level. */
+    /* Treat an unknown segment format as damage. It cannot come from a newer release, because a
+     * release that changes the format would have raised the feature level. */
     if (status == STATUS_UNSUPPORTED && options->policy != LOG_END_REFUSE) {
         status = error->status = STATUS_CORRUPT;
     }
@@ -118,7 +118,8 @@ enum status log_end_prepare(const struct log_end_options *options, uint64_t *rea
         status = segments_cut(options->directory, &findings.log.end, error);
     }
     if (status == STATUS_OK) {
-        segments_drop_unused(options->directory); /* Their disk space may be needed. */
+        /* Delete preallocated segments that were never written, as their space may be needed. */
+        segments_drop_unused(options->directory);
     }
     *reached = findings.reached;
     return status;

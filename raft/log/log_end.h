@@ -12,15 +12,16 @@
 
 /* How to handle a bad end of the log that a crash cannot explain. */
 enum log_end_policy {
-    LOG_END_REFUSE, /* The feature level predates doubt: fail, unless only the last batch is bad. */
-    LOG_END_WARN,   /* Only warn: a sole voter has no other node to get the entries from. */
+    /* Fail, unless only the last batch is bad. Used if the feature level does not support doubt. */
+    LOG_END_REFUSE,
+    LOG_END_WARN, /* Only warn: a sole voter has no other node to get the entries from. */
     LOG_END_DOUBT,
 };
 
 struct log_end_options {
     const char *directory;                     /* The log's directory. */
     struct identity_directory *data_directory; /* Where LOG_END_DOUBT persists the doubt. */
-    /* The highest index that the state knows was persisted in this log
+    /* An index that this log is known to have reached on disk, as recorded in the state
      * (storage/machine/machine.h). */
     uint64_t state_stored;
     enum log_end_policy policy;

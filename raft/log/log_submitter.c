@@ -75,7 +75,7 @@ static void start(void)
 {
     pthread_t thread;
 
-    /* Without the thread, libraft still works: it retries rejected writes on libuv's pool. */
+    /* If the thread cannot be created, libraft still works: it falls back to libuv's pool. */
     if (pthread_create(&thread, NULL, run, NULL) == 0) {
         CHECK(pthread_detach(thread) == 0);
         atomic_store(&is_running, true);
@@ -125,8 +125,8 @@ static bool is_new_tick(void)
     return is_new;
 }
 
-/* Distinguish log writes from libraft's one-time probe of the file system, which also uses
- * RWF_NOWAIT but no eventfd. */
+/* True if @request is a log write. Unlike those, libraft's one-time probe of the file system
+ * uses RWF_NOWAIT without an eventfd. */
 static bool is_log_write(const struct iocb *request)
 {
     return (request->aio_rw_flags & RWF_NOWAIT) != 0 && (request->aio_flags & IOCB_FLAG_RESFD) != 0;
@@ -149,9 +149,9 @@ static bool hand_over(aio_context_t context, struct iocb *request)
     return has_room;
 }
 
-/* Weak, so that tests can define their own syscall() to inject disk faults. Like the C
- * library's, it reads more arguments than most callers pass, which AddressSanitizer would
- * report. */
+/* Replaces the C library's syscall(). It is weak, so that tests can define their own to inject
+ * disk faults. AddressSanitizer is off because, like the original, it reads more arguments than
+ * most callers pass. */
 __attribute__((weak, no_sanitize_address)) long syscall(long number, ...)
 {
     long arguments[ARGUMENTS];
@@ -163,8 +163,8 @@ __attribute__((weak, no_sanitize_address)) long syscall(long number, ...)
     }
     va_end(list);
 #ifdef HOLDFAST_THREAD_SANITIZER
-    /* libuv closes descriptors with syscall(). Call close(), which ThreadSanitizer intercepts,
-     * or it reports a race with the next thread that is given the same descriptor number. */
+    /* libuv closes descriptors with syscall(), which ThreadSanitizer does not see. Call close()
+     * instead, or it reports a race with the next thread that gets the same descriptor number. */
     if (number == SYS_close) {
         return close((int)arguments[0]);
     }

@@ -1,4 +1,6 @@
-/* 1. reached_append() counts bytes as libraft does, to predict which append begins a segment.
+/* Delays libraft's append callbacks until the file "reached" is up to date (reached.h):
+ *
+ * 1. reached_append() counts bytes as libraft does, to predict which append begins a segment.
  * 2. on_written() marks an append as completed.
  * 3. release() runs libraft's callbacks in order. It pauses at an append that begins a segment,
  *    until store() has persisted that append's first index on another thread. */
@@ -38,7 +40,7 @@ struct reached {
     bool has_begun;
     uint64_t next_index;    /* First index of the next append. */
     uint64_t written_index; /* Last index known to be in the log on disk. */
-    uint64_t used_bytes;    /* Used in the current segment; 0 if the next append begins one. */
+    uint64_t used_bytes;    /* Bytes in the current segment; 0 if the next append begins one. */
     struct queue appends;   /* Oldest first. */
     uv_work_t work;
     bool is_working;
@@ -49,7 +51,7 @@ struct reached {
     struct error failure;
 };
 
-/* --- The file --- */
+/* --- Reading and writing the file --- */
 
 enum status reached_read(const char *directory, uint64_t *index, struct error *error)
 {
@@ -225,7 +227,9 @@ enum status reached_continue_after(struct reached *reached, uint64_t last, struc
 
     reached->next_index = last + 1;
     if (!removes_entries) {
-        return STATUS_OK; /* The usual case: libraft "truncates" before every append. */
+        /* Nothing is removed. This is the usual case, as libraft "truncates" before every
+         * append. */
+        return STATUS_OK;
     }
     reached_end_segment(reached);
     for (struct link *link = queue_first(&reached->appends); link != NULL;

@@ -12,7 +12,7 @@
 
 #include "base/os/interposed.h"
 
-/* libraft deletes files that begin with "tmp-" at startup, and ignores them while it runs. */
+/* Starts with "tmp-", so that libraft ignores these files, and deletes them at its next start. */
 #define NAME_PREFIX "tmp-checkpoint-"
 
 typedef int open_fn(uv_loop_t *loop, uv_fs_t *request, const char *path, int flags, int mode,
