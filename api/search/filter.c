@@ -25,10 +25,11 @@ struct condition {
     enum test test;
     bool has_path; /* The condition applies to the value's member at @path. */
     struct buffer path;
-    unsigned end;          /* The index after this condition's last nested condition. */
-    struct buffer operand; /* Operand digests; for range tests, the bytes of a string or double. */
-    uint8_t kind;          /* For range tests: kind_of() the operand. */
-    size_t most_values;    /* The number of JSON values in the largest operand. */
+    unsigned end; /* The index after this condition's last nested condition. */
+    /* The digests of the operands. For range tests, the operand itself: a string or a double. */
+    struct buffer operand;
+    uint8_t kind;       /* For range tests: kind_of() the operand. */
+    size_t most_values; /* The number of JSON values in the largest operand. */
 };
 
 struct filter {
@@ -39,7 +40,7 @@ struct filter {
 
 /* --- Values --- */
 
-/* As jsonwalk_kind(), but '0' for every number, and 'n' for an empty place. */
+/* Like jsonwalk_kind(), but returns '0' for any number, and 'n' (null) for a missing value. */
 static uint8_t kind_of(struct slice place)
 {
     const uint8_t kind = place.size == 0 ? 'n' : place.data[0];

@@ -16,10 +16,11 @@ struct filter;
  * the rule that the filter breaks. */
 MUST_USE enum status filter_open(struct slice text, struct filter **filter, struct error *error);
 
-/* The number of members in the filter, including nested ones. Each may scan the whole value. */
+/* The number of JSON members in the filter, including nested ones. This measures the filter's
+ * cost, because testing one member may scan the whole value. */
 unsigned filter_members(const struct filter *filter);
 
-/* @place is the JSON value to test, as defined in jsonwalk.h. An empty place counts as null. */
+/* Test the JSON value that starts at @place (see jsonwalk.h). An empty @place counts as null. */
 bool filter_matches(struct filter *filter, struct slice place);
 
 void filter_close(struct filter *filter); /* Accepts NULL. */

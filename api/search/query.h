@@ -5,7 +5,8 @@
 #include "api/input/input.h"
 #include "api/search/vector.h"
 
-/* A single allocation that the slices point into, so that request.state can own it. */
+/* A query is one allocation, so that it can be freed as request.state. Its slices point into
+ * @texts. */
 struct search_query {
     struct slice prefix;
     struct slice field;

@@ -6,9 +6,10 @@
 #include "api/search/query.h"
 #include "storage/schema/rows.h"
 
-#define RANKING_ITEMS        100000U
-#define RANKING_VALUE_BYTES  (256U << 20)
-#define RANKING_FILTER_BYTES (8U << 20) /* Limit on an item's size times the filter's members. */
+#define RANKING_ITEMS       100000U
+#define RANKING_VALUE_BYTES (256U << 20)
+/* Limits the cost of filtering one item: its size multiplied by filter_members(). */
+#define RANKING_FILTER_BYTES (8U << 20)
 
 struct ranking;
 

@@ -1,8 +1,9 @@
-/* The searches of one api thread. Each iteration of its loop runs one *slice* of one search, in a
- * view of its own, so other requests wait for at most one slice.
+/* Runs the searches of one api thread. Each loop iteration gives one search a short time slice, in
+ * a new view, so other requests wait for at most one slice.
  *
- * If the state exceeds memory, a search reads in *batches*. Before each batch that was not read
- * recently, a warmer's thread reads it, so that the api thread does not wait for the disk. */
+ * If the state exceeds memory, a search reads its items in batches. Unless a batch was read
+ * recently, a background thread (warmer.h) first loads it into the page cache. This is called
+ * warming, and keeps the api thread from waiting for the disk. */
 #include <stdlib.h>
 #include <xxhash.h>
 
@@ -35,11 +36,11 @@ struct search {
     struct ranking *ranking;
     uint64_t namespace_id;
     uint64_t number; /* Sequence number, in order of arrival. */
-    uint64_t now_ms; /* The first view's time; all slices judge expiry by it. */
+    uint64_t now_ms; /* Time of the first view; all slices use it to check item expiry. */
     struct buffer position;
     bool has_failed;
     unsigned n_turns;
-    /* The current slice's deadline, and the items that it has scanned. */
+    /* When the current time slice ends, and how many items were scanned in it. */
     uint64_t end_ns;
     unsigned n_items;
     /* Used only if the state exceeds memory. */
@@ -75,7 +76,7 @@ static struct search *next_search(struct searches *searches, const struct search
     return link == NULL ? NULL : CONTAINER_OF(link, struct search, link);
 }
 
-/* --- Warming --- */
+/* --- Loading batches into the page cache --- */
 
 /* Returns false if the batch is full; @row then belongs to the next batch. */
 static bool add_to_batch(void *data, const struct item_row *row)
@@ -97,7 +98,7 @@ static void touch(struct warmer_job *job, struct view *view)
     struct batch batch = {0};
 
     buffer_append_slice(&position, buffer_slice(&search->position));
-    /* A scan also reads the item before the batch, and the one after it. */
+    /* Prefetch two extra items: a scan also reads the one before the batch, and the one after. */
     view_prefetch_items(view, search->namespace_id, search->query->prefix, buffer_slice(&position),
                         BATCH_ITEMS + 2, BATCH_BYTES);
     /* Ignore errors: the search's next slice hits the same error, and reports it. */
@@ -134,7 +135,7 @@ static void begin_batch(struct search *search)
                          warmer_submit(thread->warmer, &search->job);
 }
 
-/* --- Slices --- */
+/* --- Running one time slice --- */
 
 static bool on_item(void *data, const struct item_row *row)
 {
@@ -242,9 +243,9 @@ static void finish(struct search *search, struct ending *ending)
     }
 }
 
-/* Returns the first search that is not warming, or NULL. Moves the later searches of its
- * namespace to the end of the queue, followed by the search itself, so that namespaces take
- * turns. */
+/* Returns the first search that is not waiting for the warmer, or NULL. For fairness between
+ * namespaces, moves the later searches of the same namespace to the end of the queue, followed by
+ * the returned search. */
 static struct search *take_turn(struct searches *searches, size_t *all_row_bytes)
 {
     struct search *chosen = NULL;
@@ -288,8 +289,8 @@ static void on_turn(uv_idle_t *idle)
     struct search *search = take_turn(searches, &all_row_bytes);
     struct ending ending = {.awaited_ms = 0};
 
-    /* A search gives every second turn to the oldest one of its namespace. With equal shares,
-     * all searches of a burst would reach their deadline unfinished. */
+    /* A search donates half of its time slices to the oldest search of its namespace. If all got
+     * equal time, all searches of a burst would reach their deadline unfinished. */
     if (search != NULL && ++search->n_turns % 2 == 0) {
         search = oldest_of_namespace(searches, search);
     }

@@ -7,8 +7,10 @@
 #include "base/core/check.h"
 #include "storage/json/jsonwalk.h"
 
-#define INTEGER_PEAK  4095 /* INTEGER_PEAK * 128 * VECTOR_DIMENSIONS fits in 31 bits. */
-#define MOST_GROUPS   ((VECTOR_DIMENSIONS + 2) / 3) /* Groups of four base64 characters. */
+/* The query's largest integer. A dot product with signed bytes then fits in an int32_t. */
+#define INTEGER_PEAK 4095
+/* Maximum number of four-character base64 groups in a vector. */
+#define MOST_GROUPS   ((VECTOR_DIMENSIONS + 2) / 3)
 #define ENOUGH_DIGITS UINT64_C(100000000000000000)
 
 static struct vector_score without_score(enum vector_verdict verdict, size_t dimensions)
@@ -125,7 +127,7 @@ static struct vector_score score_numbers(const struct vector_query *query, struc
     return cosine(product_of(numbers, query->numbers, n), squares, query->length);
 }
 
-/* --- Compact vectors --- */
+/* --- Compact vectors: signed bytes in base64 --- */
 
 /* Base64 decoding tables, one per position in a group of four characters. An entry has the
  * character's bits within the three output bytes. Its fourth byte is nonzero for an invalid

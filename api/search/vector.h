@@ -11,12 +11,13 @@
 
 struct vector_query {
     size_t dimensions;
-    /* Private. The largest magnitude is scaled to 1 in @numbers, and to 4095 in @integers. */
+    /* Private. @numbers and @integers both hold the query vector, scaled so that its largest
+     * absolute value is 1 and 4095 respectively. */
     double length;
     double integers_length;
     double numbers[VECTOR_DIMENSIONS];
     int16_t integers[VECTOR_DIMENSIONS];
-    size_t n_blocks; /* 0 if only the portable code is used. */
+    size_t n_blocks; /* Entries used in @blocks; 0 without AVX2, or for a short vector. */
     struct vector_block blocks[VECTOR_DIMENSIONS / VECTOR_BLOCK_DIMENSIONS];
 };
 

@@ -96,7 +96,7 @@ size_t vector_blocks_prepare(const int16_t *integers, size_t n, struct vector_bl
     const size_t n_blocks = __builtin_cpu_supports("avx2") ? (n - 1) / VECTOR_BLOCK_DIMENSIONS : 0;
 
     for (size_t i = 0; i < n_blocks; i++) {
-        /* In memory, a decoded group has its third, second and first byte, and then a zero. */
+        /* Match the decoder's output order: a group's third, second and first byte, then a zero. */
         for (size_t k = 0; k < 16; k += 2, integers += 3) {
             blocks[i].of_low_bytes[k] = integers[2];
             blocks[i].of_high_bytes[k] = integers[1];

@@ -20,8 +20,9 @@ struct vector_sums {
     int32_t squares;
 };
 
-/* Fills @blocks and returns their number, which is 0 without AVX2. At least one of the @n
- * integers is left for the portable code, so no block contains base64 padding. */
+/* Arrange the query's @n @integers in @blocks, and return the number of blocks (0 without AVX2).
+ * At least one integer is left for the scalar code in vector.c, so no block covers base64
+ * padding. */
 size_t vector_blocks_prepare(const int16_t *integers, size_t n, struct vector_block *blocks);
 
 /* The dot product and the sum of squares over the first @n_blocks blocks of @text. All fields
