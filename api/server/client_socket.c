@@ -1,13 +1,13 @@
-/* Each step of a TLS handshake takes this path:
+/* A step of a TLS handshake is the processing of one read from the client. It takes this path:
  *
  * 1. The socket becomes readable. on_alloc() gives libuv no buffer, so the bytes stay in the
- * kernel.
+ *    kernel.
  * 2. on_read() gets UV_ENOBUFS, stops reading, and queues the socket.
  * 3. on_turn() runs once in each loop iteration. It takes a few sockets from the queues, passes
  *    their bytes to TLS, and lets libuv read them again.
  *
  * What can go wrong:
- * - The client leaves before its first step: the connection ends without any cryptography.
+ * - The client disconnects before its handshake starts: it is dropped without any cryptography.
  * - The owner closes a queued socket: the socket leaves its queue.
  * - A handshake or a record is invalid: the client gets a TLS alert, and the connection ends as if
  *   it were broken. */
@@ -143,8 +143,8 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 
     (void)suggested; /* libuv always suggests the same size. */
     if (has_handshake_input(socket)) {
-        /* Only on_read() may stop the reading: uv_read_stop() clears the callback that libuv is
-         * about to call. */
+        /* An empty buffer makes libuv call on_read(), which stops reading. Calling
+         * uv_read_stop() here would clear the callback that libuv is about to call. */
         *buf = uv_buf_init(NULL, 0);
     } else if (socket->tls == NULL && socket->has_begun) {
         *buf = shared->on_room(socket);
@@ -296,21 +296,23 @@ bool client_socket_read(struct client_socket *socket, bool wanted)
 {
     uv_stream_t *stream = (uv_stream_t *)&socket->tcp;
 
-    leave_queue(socket); /* Its bytes stay unread, so on_read() will queue the socket again. */
+    /* Dequeuing loses no input: once reading resumes, on_read() queues the socket again. */
+    leave_queue(socket);
     return wanted ? uv_read_start(stream, on_alloc, on_read) == 0 : uv_read_stop(stream) == 0;
 }
 
 /* --- Queued handshakes --- */
 
-/* Take @socket out of its queue, and run one step of its handshake. This reads the socket itself,
- * because on_alloc() would queue it again. */
+/* Dequeue @socket, and pass its pending handshake bytes to TLS. This calls recv() directly,
+ * because a read through libuv would only queue the socket again. */
 static void run_step(struct client_socket *socket)
 {
     struct client_sockets *shared = socket->shared;
     ssize_t size;
     int fd;
 
-    /* Reading starts first, because the owner may stop it when it gets the bytes. */
+    /* Resume reading before delivering the bytes, because the owner's callback may stop it
+     * again. */
     if (!client_socket_read(socket, true) || uv_fileno((uv_handle_t *)&socket->tcp, &fd) != 0) {
         give_end(socket, UV_ENOTCONN);
         return;
@@ -325,8 +327,9 @@ static void run_step(struct client_socket *socket)
     }
 }
 
-/* Whether the client has closed its side, or reset the connection. Before the first step, such a
- * client cannot finish its handshake. Later, it may have sent a request and await the response. */
+/* True if the client has closed its side, or reset the connection. Use it only before the
+ * handshake starts, when such a client cannot finish it. Later, a client that has closed its side
+ * may still be waiting for a response. */
 static bool has_left(const struct client_socket *socket)
 {
     struct pollfd state = {.events = POLLRDHUP};
@@ -334,8 +337,8 @@ static bool has_left(const struct client_socket *socket)
     return uv_fileno((const uv_handle_t *)&socket->tcp, &state.fd) != 0 || poll(&state, 1, 0) > 0;
 }
 
-/* Iterations alternate between the newest socket, whose client is the most likely to wait for the
- * result, and the oldest, which must not starve. */
+/* Start the handshake of one queued socket. Calls alternate between the newest socket, whose
+ * client is the least likely to have given up, and the oldest, which must not starve. */
 static void begin_one_handshake(struct client_sockets *sockets)
 {
     struct queue *queue = &sockets->beginning;
@@ -356,7 +359,8 @@ static void begin_one_handshake(struct client_sockets *sockets)
     }
 }
 
-/* libuv calls an active idle handle once in each iteration, and then polls without blocking. */
+/* Advance the queued handshakes. While this idle handle is active, libuv calls it once per
+ * iteration, and does not block in its poll for I/O. */
 static void on_turn(uv_idle_t *turn)
 {
     struct client_sockets *sockets = turn->data;

@@ -7,9 +7,9 @@
  * 4. client_socket_shut() ends the sending side. client_socket_close() closes the socket, and
  *    on_closed() follows.
  *
- * TLS handshakes are expensive, so each step of a handshake waits in a queue, and each loop
- * iteration runs only a few steps. The loop does not poll a queued socket, so an iteration's cost
- * does not depend on how many sockets wait. Only the loop's thread may use this module. */
+ * TLS handshakes are expensive, so a socket with handshake input waits in a queue, and each loop
+ * iteration serves only a few sockets. The loop does not poll a queued socket, so an iteration's
+ * cost does not depend on how many sockets wait. Only the loop's thread may use this module. */
 #ifndef HOLDFAST_API_CLIENT_SOCKET_H
 #define HOLDFAST_API_CLIENT_SOCKET_H
 
@@ -25,7 +25,7 @@ struct client_socket;
 struct tls;
 
 /* Limits per loop iteration. In addition, each iteration begins at most one new handshake. */
-#define CLIENT_SOCKET_STEPS      4u  /* Steps of handshakes that have begun. */
+#define CLIENT_SOCKET_STEPS      4u  /* Reads for handshakes that are in progress. */
 #define CLIENT_SOCKET_DEPARTURES 64u /* Queued sockets dropped because their client has left. */
 
 #define CLIENT_SOCKET_ROOM_BYTES (32u << 10) /* Maximum size of one read from a TLS client. */
@@ -45,9 +45,9 @@ struct client_sockets {
     void (*on_sent)(struct client_socket *socket, int result);
     void (*on_closed)(struct client_socket *socket);
     /* Private. */
-    struct queue beginning;  /* Sockets that wait for their first step, the oldest first. */
-    struct queue continuing; /* Sockets that wait for a later step, the oldest first. */
-    bool is_turn_of_newest;  /* The next handshake is the newest in @beginning, not the oldest. */
+    struct queue beginning;  /* Sockets whose handshake has not started, oldest first. */
+    struct queue continuing; /* Sockets with more input for their handshake, oldest first. */
+    bool is_turn_of_newest;  /* Next, serve the newest socket in @beginning, not the oldest. */
     uv_idle_t turn;          /* Active while a socket is queued. */
     struct log_limit log_limit;
     struct buffer plain;
@@ -67,7 +67,7 @@ struct client_socket {
     uv_shutdown_t shutdown;
     struct link queued; /* In shared->beginning or shared->continuing, if is_queued. */
     bool is_queued;
-    bool has_begun;        /* Whether the client uses TLS has been decided. */
+    bool has_begun;        /* The choice between TLS and plaintext has been made. */
     struct tls *tls;       /* NULL for a plaintext connection. */
     uint64_t handshake_ms; /* When the handshake began. */
     size_t own_bytes;      /* Bytes of TLS handshake messages and alerts that are still queued. */
@@ -89,7 +89,8 @@ static inline bool client_socket_is_encrypted(const struct client_socket *socket
 }
 
 /* True if the handshake is unfinished, and began more than @most_ms before @now_ms on the loop's
- * clock. The wait for the first step does not count, because the client did not cause it. */
+ * clock. Time spent queued before the handshake began is excluded, as the client did not cause it.
+ */
 bool client_socket_is_stuck(const struct client_socket *socket, uint64_t now_ms, unsigned most_ms);
 
 /* Send @bytes, and empty that buffer. Returns STATUS_OK if the kernel accepted everything, and

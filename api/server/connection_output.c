@@ -9,7 +9,8 @@
 #include "api/server/connection_private.h"
 #include "base/core/check.h"
 
-/* Leaves room for the chunked encoding's framing, so that the buffer stays within the limit. */
+/* Maximum size of one piece of a body of unknown length. It leaves room for the chunked
+ * encoding's framing within LIMIT_OPEN_BODY_BYTES. */
 #define OPEN_PIECE_BYTES (LIMIT_OPEN_BODY_BYTES - 64)
 #define HEAD_BYTES       512u /* Room for the status line and the standard header fields. */
 #define BODIES_NS        1000000u
@@ -23,7 +24,7 @@ void connection_flush_soon(struct connection *c)
     }
 }
 
-/* --- Bodies from a source --- */
+/* --- Response bodies that are read from a body_source --- */
 
 /* Append the body's next piece to c->out, as a chunk if the response uses chunked encoding. */
 static enum body_progress read_piece(struct connection *c)
@@ -115,7 +116,7 @@ void connection_count_answers(struct connection *c)
     size_t large = size_if_large(&c->out) + size_if_large(client_socket_sending(&c->socket));
 
     if (large != c->answer_bytes) {
-        /* Unsigned arithmetic wraps, so a difference of either sign is added. */
+        /* If the size has shrunk, the unsigned difference wraps around, and adding it subtracts. */
         (void)atomic_fetch_add_explicit(&c->all->shared->answer_bytes, large - c->answer_bytes,
                                         memory_order_relaxed);
         c->answer_bytes = large;
@@ -137,7 +138,8 @@ static bool make_room_for(struct connection *c, const struct response *response)
            buffer_try_reserve(&c->out, HEAD_BYTES + response->headers.size + size);
 }
 
-/* Clients that request large responses and read them slowly must not exhaust the memory. */
+/* Replace a large response to a read with an "overloaded" error if there is no room for it.
+ * Otherwise, clients that read such responses slowly could exhaust the memory. */
 void connection_limit_answer(struct connection *c, struct response *response)
 {
     if (!response->is_of_read || response->body.size <= LIMIT_UNSENT_BYTES ||
@@ -247,8 +249,9 @@ static void flush(struct connection *c)
     connection_check(c);
 }
 
-/* Returns the next connection to flush, or NULL. Connections with a response come first.
- * Streamed bodies follow until *@end_ns, which is set when the first one is returned. */
+/* Returns the next connection to flush, or NULL. Connections with a response come first. Those
+ * with a streamed body follow, until the deadline *@end_ns, which is set when the first is
+ * returned. */
 static struct link *next_to_flush(struct connections *connections, uint64_t *end_ns)
 {
     struct link *link = queue_pop(&connections->dirty);

@@ -9,8 +9,8 @@
 
 #include "base/core/check.h"
 
-/* The paths and contents follow each other, each ended by a NUL: all files are text. The files are
- * also listed in api/Makefile.inc. */
+/* Embed each file as its path, a NUL, its contents and another NUL. This works because all files
+ * are text. The files are also listed in api/Makefile.inc. */
 __asm__(".pushsection .rodata\n"
         ".macro console_file path\n"
         ".asciz \"\\path\"\n"
