@@ -22,7 +22,8 @@
 #include "base/core/memory.h"
 #include "storage/state/change.h"
 
-/* Maximum revisions scanned per piece of the body, as a filter may match none of millions. */
+/* Maximum revisions scanned per piece of the body. Without a limit, a filter that matches
+ * nothing could scan millions at once. */
 #define MOST_REVISIONS 2000u
 /* This many changes count as one additional revision toward MOST_REVISIONS. */
 #define CHANGES_PER_REVISION 32u
@@ -35,7 +36,8 @@ struct change_feed {
     uint64_t told;    /* The last revision that was sent to the client. */
     bool is_new;      /* The client knows no revision yet. */
     bool needs_reset; /* The client's revision predates the namespace's import. */
-    bool is_idle;     /* Caught up, and the watch has reported nothing after @seen. */
+    /* The feed has caught up, and its watch has reported no matching change after @seen. */
+    bool is_idle;
     /* Filters on the resource path, agent and user. An empty filter matches everything. */
     struct buffer prefix;
     struct buffer agent_id;
@@ -122,7 +124,7 @@ static void write_position(struct change_feed *feed, const char *event)
     feed->is_new = false;
 }
 
-/* --- The body --- */
+/* --- Filling the response body --- */
 
 static void reset(struct change_feed *feed, const struct view *view)
 {
@@ -298,7 +300,8 @@ static void answer(struct request *request, struct view *view, const struct feed
     live_body_respond(&feed->body, request);
 }
 
-/* Called with a NULL @view when the request arrives, and again with a view once it may read. */
+/* Called with a NULL @view when the request arrives, and again with a view by
+ * consistency_read(). */
 static void feed_from(struct request *request, struct view *view)
 {
     struct feed_request asked;

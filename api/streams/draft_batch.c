@@ -1,6 +1,6 @@
 /* A POST that adds parts to many drafts. The drafts share one linearizable read, and one wake-up of
- * the consensus thread. Each goes through the same code as if it were sent alone, with a copy of
- * the request whose response becomes that draft's result. */
+ * the consensus thread. Each draft goes through draft_write.h as if it were sent alone, using a
+ * copy of the request. An error response to that copy becomes the draft's result in the batch. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -22,14 +22,14 @@ struct batched_draft {
 
 struct batch {
     struct request *request;
-    /* The shallow copy of @request that handles one draft. Its owner is the current draft. */
+    /* A shallow copy of @request, reused for each draft. single.owner is the current draft. */
     struct request single;
     size_t n_pending;
     size_t n_drafts;
     struct batched_draft drafts[];
 };
 
-/* --- Reading --- */
+/* --- Parsing the request --- */
 
 /* Refuse unsupported preconditions: ignoring one could allow a write that should have failed. */
 static enum status read_headers(struct input *input, struct preconditions *defaults)
@@ -169,7 +169,7 @@ static void on_added(struct message *message)
     respond_if_done(batch);
 }
 
-/* --- Adding --- */
+/* --- Adding the parts to the drafts --- */
 
 static void add_one(struct batch *batch, struct view *view, uint64_t namespace_id,
                     const json_t *object, const struct preconditions *defaults)
@@ -202,11 +202,12 @@ static void add_all(struct request *request, struct view *view, uint64_t namespa
 
     batch->request = request;
     batch->single = *request;
-    batch->single.route = "/sessions/{s}/drafts"; /* For request_detail_not_found(). */
+    /* Use a session's route, so that a 404 for a draft says that its session does not exist. */
+    batch->single.route = "/sessions/{s}/drafts";
     batch->single.n_captures = 1;
     batch->single.respond = keep_problem;
-    /* Judge expiry only by the last log entry's time, so that a session that is just expiring
-     * does not delay the other drafts. */
+    /* Check expiry against the last log entry's time only. With the current time, a session that
+     * is just expiring would make the whole batch wait for the next entry. */
     view->now_ms = 0;
     for (size_t i = 0; i < n; i++) {
         add_one(batch, view, namespace_id, json_array_get(list, i), defaults);
@@ -231,7 +232,8 @@ static void serve(struct request *request, struct view *view)
     input_close(&input);
 }
 
-/* Parsing is a large part of the work, so it is done only once, after the read is confirmed. */
+/* Parsing the body is expensive, so it is done only once: in serve(), after the read is
+ * confirmed. */
 void draft_batch_post(struct request *request)
 {
     static const char *const no_parameters[] = {NULL};

@@ -1,11 +1,11 @@
-/* A follower reads the session's drafts in the order of their changes, and tracks only those that
- * its client displays. It forgets a draft when it sends the draft's event, or a frame without
- * parts. If a task writes the draft, the follower watches the task, and ends the draft when the
- * attempt ends.
+/* A draft_follower reads the session's drafts in the order of their changes. It tracks only the
+ * drafts that its client displays: those with parts sent, and not ended yet. A draft ends when the
+ * stream sends the event with its id, or a frame without parts. If a task writes the draft, the
+ * follower watches the task, and ends the draft when the task's attempt ends.
  *
  * What can go wrong:
- * - The event is appended and removed again before it is sent. Then the client is notified of the
- *   draft's end when the draft table drops the draft.
+ * - The draft's event is appended, but removed again before it is sent. Then the follower ends the
+ *   draft when the draft table drops it.
  * - The table removes a draft before the follower has seen its end. Then the follower checks each
  *   draft that the client displays. */
 #include "api/streams/draft_follower.h"
@@ -36,7 +36,8 @@ struct shown_draft {
     struct slice id; /* Must be first: it is the tree's key. Points to @name. */
     struct link link;
     struct progress progress;
-    uint64_t next_seq; /* The session's next_seq when the draft's event was last found absent. */
+    /* The session's next_seq at the last check that found no event with the draft's id. */
+    uint64_t next_seq;
     struct draft_follower *follower;
     struct live_body *body;
     /* If writer.task_id is set, @watch watches that task and owns the memory of the id. */
@@ -190,7 +191,8 @@ static void render(struct buffer *frame, struct slice id, uint32_t from, struct 
     if (parts.size > 0) {
         buffer_append(frame, parts.data, parts.size - 1);
     }
-    for (size_t i = start; i < frame->size; i++) { /* Compact JSON has no line feeds. */
+    /* Turn the line feeds between the parts into commas. The parts themselves contain none. */
+    for (size_t i = start; i < frame->size; i++) {
         frame->data[i] = frame->data[i] == '\n' ? ',' : frame->data[i];
     }
     buffer_append_string(frame, "]}\n\n");
@@ -207,7 +209,8 @@ static void write_end(struct pass *pass, struct slice id)
 }
 
 /* Returns true if the client is up to date on @draft. Otherwise prepares the next frame, and
- * stops the walk. The draft table is locked, so this does not read the state. */
+ * returns false to stop draft_table_follow(). Runs with the table locked, so it does not read the
+ * state. */
 static bool skip_if_sent(void *data, const struct draft *draft)
 {
     struct pass *pass = data;
@@ -246,8 +249,9 @@ static enum status has_stopped(const struct pass *pass, const struct draft_write
                                        writer->epoch, writer->revision, is_over);
 }
 
-/* Determine whether the prepared draft has ended. No lookup is needed if the client displays it,
- * no event was appended, and the writer is the same: the watch reports the end of the attempt. */
+/* Determine whether the draft in @pass has ended. The lookup is skipped if the client already
+ * displays the draft, no event was appended since the last check, and the writer is the same. In
+ * that case, on_task_news() reports when the writing task's attempt ends. */
 static enum status find_end(const struct pass *pass, bool *is_over)
 {
     const struct shown_draft *shown = find(pass->follower, pass->key.id);
@@ -337,7 +341,8 @@ enum status draft_follower_write(struct draft_follower *follower, struct live_bo
     };
     enum status status = STATUS_OK;
 
-    if (follower->object_id != session->object_id) { /* A new session has reused the id. */
+    /* Start over on the first call, or if a new session has reused the session id. */
+    if (follower->object_id != session->object_id) {
         follower->object_id = session->object_id;
         follower->position = (struct draft_position){.has_missed = true};
     }

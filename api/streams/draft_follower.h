@@ -22,8 +22,8 @@ void draft_follower_init(struct draft_follower *follower);
  * draft. */
 void draft_follower_forget(struct draft_follower *follower, struct slice id);
 
-/* Append a frame for each changed draft, until the piece is full. Call this from @body's
- * write(), after all events in @view were sent. The drafts of those events are skipped. */
+/* Append a frame for each changed draft, until live_body_is_full(). Call this from @body's
+ * write(), after all events in @view were sent. A draft whose event is among them is skipped. */
 MUST_USE enum status draft_follower_write(struct draft_follower *follower, struct live_body *body,
                                           struct view *view, uint64_t namespace_id,
                                           const struct session_row *session);

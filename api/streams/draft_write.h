@@ -19,7 +19,7 @@ struct draft_write {
     struct preconditions preconditions;
 };
 
-/* The parser's outline for the JSON object that contains "from" and "parts". */
+/* Makes the body parser keep "parts" as JSON text, in the object that has "from" and "parts". */
 extern const struct outline draft_write_outline[];
 
 /* Read the JSON members "from" and "parts" into @write. */
@@ -31,8 +31,8 @@ MUST_USE enum status draft_write_read(const struct place *place, struct draft_wr
 MUST_USE bool draft_write_begin(struct request *request, struct view *view, uint64_t namespace_id,
                                 const struct draft_write *write, struct draft_addition *addition);
 
-/* Call this when @addition is delivered back. Returns true if its parts were added. Otherwise
- * responds to @request with an error and returns false. */
+/* Call this when @addition has returned to the api thread. Returns true if its parts were added.
+ * Otherwise responds to @request with an error and returns false. */
 bool draft_write_end(struct request *request, struct draft_addition *addition);
 
 #endif

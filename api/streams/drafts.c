@@ -87,7 +87,8 @@ static void add_parts(struct request *request, struct view *view, const struct d
     }
 }
 
-/* Called with a NULL @view when the request arrives, and again with a view once it may read. */
+/* Called with a NULL @view when the request arrives, and again with a view by
+ * consistency_read(). */
 static void post_from(struct request *request, struct view *view)
 {
     struct draft_write wanted;

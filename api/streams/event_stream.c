@@ -35,8 +35,10 @@ struct event_stream {
     uint64_t last;      /* Number of the last event that the client has; 0 if it has none. */
     uint64_t begun;     /* Number of the partly sent event; 0 if there is none. */
     size_t begun_bytes; /* Bytes of that event's data sent so far. */
-    uint64_t object_id; /* The session's object id; a later session may reuse its id and numbers. */
-    bool has_other_log; /* The client's events are from a different history: send a full rewind. */
+    /* Identifies the session, because a later session may reuse its id and its event numbers. */
+    uint64_t object_id;
+    /* The client's events are from a different history, so a rewind to 0 must be sent. */
+    bool has_other_log;
     struct task_follower tasks;
     struct draft_follower drafts;
     struct buffer user_id; /* The user who must own the session; empty if any owner is allowed. */
@@ -110,9 +112,9 @@ static bool write_event(struct event_stream *stream, const struct event_row *row
     return true;
 }
 
-/* Reads without verifying the record, which for every piece would take quadratic time. The
- * record is verified again for take_event() before the frame ends, and clients drop unfinished
- * frames. */
+/* Send the next piece of the partly sent event. This skips the record's integrity check, because
+ * checking it for every piece would take quadratic time. That is safe: the record is checked again
+ * before take_event() ends the frame, and clients discard unfinished frames. */
 static enum status continue_event(struct event_stream *stream, struct view *view,
                                   const struct session_row *session)
 {
@@ -143,8 +145,8 @@ static bool take_event(void *data, const struct event_row *row)
     return !live_body_is_full(&stream->body) && write_event(stream, row);
 }
 
-/* Called if no event follows the last one sent. Sends a rewind if that event was rewound, or if
- * a later one was trimmed before it could be sent. */
+/* Called if no event follows the last one sent. Sends a "rewind" frame if a rewind has removed
+ * that event, or if a later event was trimmed before it could be sent. */
 static void compare_end(struct event_scan *scan, const struct session_row *session)
 {
     struct event_stream *stream = scan->stream;
@@ -168,10 +170,10 @@ static bool note_event(void *data, const struct event_row *row)
     return false;
 }
 
-/* Determine whether the client's events are from a different history. Writes and rewinds between
- * a backup and its restore are unknown here. So if the client's @last predates a restore or an
- * import, its history matches only if that event exists. @numbers_above is the namespace's bound
- * on event numbers from before an import. */
+/* Set *@has_other_log if the client's event @last predates a restore or an import, and does not
+ * exist here. The client may then have seen writes and rewinds that happened after the backup, so
+ * none of its events can be trusted. Event numbers up to @numbers_above predate the namespace's
+ * import. */
 static enum status compare_origin(struct view *view, const struct session_row *session,
                                   uint64_t numbers_above, uint64_t last, bool *has_other_log)
 {
@@ -206,7 +208,7 @@ static enum status write_events(struct event_stream *stream, struct view *view,
             return status;
         }
     }
-    /* Two sessions with the same id may have different events with the same number. */
+    /* If the session was recreated, rewind fully: the same numbers may now mean other events. */
     if (session->object_id != stream->object_id && stream->last != 0) {
         stream->has_other_log = true;
     }
@@ -230,7 +232,7 @@ static enum status write_events(struct event_stream *stream, struct view *view,
     return scan.is_broken ? STATUS_END : status;
 }
 
-/* --- The body --- */
+/* --- Filling the response body --- */
 
 static bool may_follow(const struct event_stream *stream, const struct session_row *session)
 {
@@ -376,7 +378,8 @@ static void answer(struct request *request, struct view *view, const struct aske
     live_body_respond(&stream->body, request);
 }
 
-/* Called with a NULL @view when the request arrives, and again with a view once it may read. */
+/* Called with a NULL @view when the request arrives, and again with a view by
+ * consistency_read(). */
 static void stream_from(struct request *request, struct view *view)
 {
     struct asked asked;

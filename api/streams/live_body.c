@@ -31,8 +31,8 @@ static size_t write_part(struct live_body *body, struct slice frame)
     return size;
 }
 
-/* If @text starts with a character that some clients treat as a line break, return its JSON
- * escape; otherwise NULL. JavaScript's regular expressions and Python's splitlines() do so. */
+/* If @text starts with a Unicode line break, return its JSON escape; otherwise NULL. Clients
+ * that use JavaScript's regular expressions or Python's splitlines() would end the line there. */
 static const char *escape_of(struct slice text, size_t *size)
 {
     static const char *const escapes[][2] = {
@@ -50,8 +50,8 @@ static const char *escape_of(struct slice text, size_t *size)
     return NULL;
 }
 
-/* Returns @frame, or a copy in @copy with Unicode line breaks escaped. They occur only inside
- * JSON strings. */
+/* Returns @frame, or a copy in @copy with Unicode line breaks escaped. JSON escapes are valid
+ * here, because these characters occur only inside JSON strings. */
 static struct slice escape_line_ends(struct slice frame, struct buffer *copy)
 {
     size_t copied = 0;
@@ -95,7 +95,7 @@ size_t live_body_write_some(struct live_body *body, struct slice text)
     size_t room = body->end - body->bytes->size;
     size_t size = text.size < room ? text.size : room;
 
-    /* Do not split a character, or it could not be escaped. It has up to 3 continuation bytes. */
+    /* Extend to the end of the UTF-8 character, because a split one could not be escaped. */
     for (unsigned i = 0; i < 3 && size < text.size && (text.data[size] & 0xc0) == 0x80; i++) {
         size++;
     }
@@ -108,7 +108,8 @@ size_t live_body_write_some(struct live_body *body, struct slice text)
 
 size_t live_body_wanted_bytes(const struct live_body *body)
 {
-    return body->end - body->bytes->size + 4; /* 3 continuation bytes, and 1 to detect more. */
+    /* Add 3 bytes to complete a UTF-8 character, and 1 to detect that more text follows. */
+    return body->end - body->bytes->size + 4;
 }
 
 bool live_body_write_large(struct live_body *body, struct slice frame)

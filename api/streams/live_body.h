@@ -1,13 +1,13 @@
 /* A text/event-stream response body, shared by event streams and the change feed. The connection
  * reads it in pieces of limited size, and the owner fills each piece with frames.
  *
- * Browsers stop reconnecting on any status but 200. So if this node cannot confirm that it is up to
- * date, it sends an empty body, and at shutdown it ends the body. The client then reconnects after
+ * Browsers stop reconnecting on any status but 200. So a node that cannot confirm that it is up to
+ * date sends 200 with no frames, and at shutdown it ends the body. The client then reconnects after
  * a randomized delay, with the id of its last frame. The body also ends within 15 s after the
  * client loses its access rights.
  *
  * Some client libraries call their handler at every empty line, so an empty line is sent only after
- * data. Comments and the "retry" line become part of the next frame.
+ * data. Comment lines and the "retry" line therefore become part of the next frame.
  *
  * Used only on the request's thread. */
 #ifndef HOLDFAST_API_LIVE_BODY_H
@@ -28,14 +28,14 @@ struct live_body {
     enum status (*write)(struct live_body *body, struct view *view);
     /* Release the owner's memory. */
     void (*close)(struct live_body *body);
-    /* The heartbeat interval that the client requested, or 0. The body's first line echoes it,
-     * so that the client can distinguish a dead connection from a proxy that dropped the
-     * parameter. */
+    /* The heartbeat interval that the client requested, or 0. The body's first line echoes it.
+     * Without that confirmation, silence could also mean that a proxy dropped the parameter, so the
+     * client could not conclude that the connection is dead. */
     unsigned heartbeat_ms;
     /* Read by write(): a heartbeat is due. If write() sends no frame, a comment line is sent
      * instead to show that the connection is alive. */
     bool is_quiet;
-    /* Set by write() to be called again, although the piece is not full. */
+    /* Set by write() to request another call, even though the piece is not full. */
     bool has_more;
     /* Private. */
     struct body_source source;
@@ -65,7 +65,7 @@ void live_body_write(struct live_body *body, struct slice frame);
  * The cost does not depend on the size of the remainder. Call only from write(). */
 size_t live_body_write_some(struct live_body *body, struct slice text);
 
-/* The most bytes of its text that live_body_write_some() would read now. Call only from write(). */
+/* How many bytes of text live_body_write_some() would read now, at most. Call only from write(). */
 size_t live_body_wanted_bytes(const struct live_body *body);
 
 /* Append a frame of any size; call only from write(). Returns false if only part of it fit. The

@@ -6,7 +6,7 @@
 #include "storage/tasks/look.h"
 #include "storage/tasks/task.h"
 
-/* Maximum size of the buffered ids. Further ids are reread from the change log, which is slower. */
+/* Maximum size of follower->ids. Further ids are reread from the change log, which is slower. */
 #define MOST_IDS_BYTES 4096u
 /* Maximum records, changes and tasks scanned per piece of the body, so that other clients are
  * served in between. */
@@ -35,7 +35,8 @@ void task_follower_note(struct task_follower *follower, uint64_t revision, struc
         return;
     }
     if (follower->first == 0) {
-        follower->ids.size = follower->ids_start; /* The whole revision is read again. */
+        /* Drop this revision's buffered ids: the whole revision will be reread from the log. */
+        follower->ids.size = follower->ids_start;
         follower->first = revision;
     }
     follower->last = revision;

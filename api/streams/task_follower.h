@@ -27,9 +27,9 @@ struct task_follower { /* Must be zero-initialized. */
  * before the next task_follower_write(). */
 void task_follower_note(struct task_follower *follower, uint64_t revision, struct slice id);
 
-/* Append frames until the piece is full; call from @body's write(). Returns STATUS_END if the
- * change log has dropped changes that were not sent yet. @user_id comes from
- * scope_remember_user(). */
+/* Append frames until live_body_is_full(); call from @body's write(). Returns STATUS_END if the
+ * change log has dropped changes that were not sent yet. If @user_id is not empty, only the tasks
+ * that this user may see are sent. */
 MUST_USE enum status task_follower_write(struct task_follower *follower, struct live_body *body,
                                          struct view *view, uint64_t namespace_id,
                                          const struct session_row *session, struct slice user_id);
