@@ -1,6 +1,6 @@
-/* For each client, the table stores the time at which its requests so far would end if they were
- * spaced at the allowed rate. A request that would move it over a second into the future is
- * refused.
+/* The generic cell rate algorithm (GCRA). Each client has a timestamp in the table, which each
+ * request advances by 1/rate seconds, starting from now if it is in the past. A request that would
+ * move the timestamp more than a second into the future is refused.
  *
  * Clients that hash to the same slot share one limit. With 1000 clients, this affects one in 65. */
 #include "api/thread/client_rates.h"

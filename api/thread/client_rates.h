@@ -1,5 +1,5 @@
 /* Limits the requests per second that one client may send to this node (--client-rate), so that no
- * client can starve the others. A client is identified by its token, or else by its IP address.
+ * client can starve the others. A client is a token or a user; if anonymous, an IP address.
  *
  * A client may send one second's allowance in a burst. Thread-safe. */
 #ifndef HOLDFAST_API_CLIENT_RATES_H

@@ -4,7 +4,8 @@
 #include "api/thread/reads.h"
 #include "storage/nouns/draft.h"
 
-/* A draft whose records cannot be read counts as live. The store reports the damage. */
+/* True if the draft's session is gone, its event was appended, or its task's attempt has ended.
+ * A read error counts as unfinished; the store reports the damage. */
 static bool is_finished_in(struct view *view, const struct draft_key *key,
                            const struct draft_writer *writer)
 {

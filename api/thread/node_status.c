@@ -11,8 +11,8 @@ const struct node_status *api_node_status(struct api_thread *thread)
 
     if (now_ms >= thread->status_expires_ms) {
         node_status(thread->node, &thread->status);
-        /* Do not cache during startup: a client that has just seen the node ready must not be
-         * served with an older status. */
+        /* Do not cache during startup. A client that has just seen the node become ready must
+         * not then be served with a status from before that. */
         thread->status_expires_ms =
             (thread->status.causes & STARTING) != 0 ? 0 : now_ms + REFRESH_MS;
     }

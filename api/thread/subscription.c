@@ -64,8 +64,9 @@ void subscription_init(struct subscription *subscription, struct applier *applie
     queue_init(&subscription->ready);
 }
 
-/* Request a message for the first revision after @visible. A pending request suffices: it is
- * either for the same revision, or for an earlier one whose message is already on its way. */
+/* Ask the applier to post a message when the revision after @visible becomes visible. If a
+ * request is pending, do nothing: it is for the same revision, or its message is already on its
+ * way. */
 static void ask(struct subscription *subscription, uint64_t visible)
 {
     if (subscription->is_asked) {

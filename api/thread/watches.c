@@ -47,8 +47,8 @@ struct watches {
     void *tree;           /* The tsearch() tree of all groups; NULL if there are none. */
     struct queue groups[WATCH_KINDS];
     unsigned n_prefixes[PREFIX_BYTES + 1]; /* Number of WATCH_PREFIX groups per prefix length. */
-    /* Empty change records since the last on_look(). The first is reported immediately, and the
-     * others together by the next on_look(). */
+    /* Number of revisions with an empty change record since the last on_look(). The first one
+     * notifies the task watches immediately; the next on_look() does so once for all others. */
     unsigned n_empty;
     struct buffer resource; /* The path of the change that is being reported. */
 };
@@ -235,9 +235,9 @@ static enum status tell_of_next_revision(struct watches *watches, struct view *v
     struct change change;
     enum status status = change_read(view->txn, watches->seen + 1, &set);
 
-    /* A change to a token or issuer writes an empty record, and may revoke the rights of a
-     * waiting request. (Streams and feeds recheck theirs on a timer.) Any client can also cause
-     * empty records, so these notifications are throttled. */
+    /* A change to a token or issuer writes an empty record, and may revoke a waiting request's
+     * rights. So notify the task watches; streams and feeds recheck their rights on a timer. Any
+     * client can also cause empty records, so @n_empty throttles these notifications. */
     if (status == STATUS_OK && set.n_changes == 0 && watches->n_empty++ == 0) {
         tell_kind(watches, WATCH_TASK, WATCH_OTHER);
     }
@@ -266,7 +266,7 @@ static void on_revision(struct subscriber *subscriber)
     struct view *view = thread->is_draining ? NULL : reads_view_begin(thread->reads);
 
     if (view == NULL) {
-        tell_all(watches, WATCH_LOST); /* on_look() subscribes again. */
+        tell_all(watches, WATCH_LOST); /* The on_look() timer renews the subscription. */
         return;
     }
     for (unsigned n = 0; n < MOST_STEPS && watches->seen < view->state->revision; n++) {

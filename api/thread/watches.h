@@ -27,8 +27,9 @@ enum watch_kind {
 };
 
 enum watch_cause {
-    WATCH_CHANGE,  /* A change matches the watch. */
-    WATCH_OTHER,   /* Recheck: a draft or token may have changed, or a namespace was deleted. */
+    WATCH_CHANGE, /* A change matches the watch. */
+    /* The owner should recheck: a draft or token may have changed, or a namespace was deleted. */
+    WATCH_OTHER,
     WATCH_LOST,    /* Changes from @revision on may be missed, or the server is stopping. */
     WATCH_STALLED, /* No leader for 5 s, or a stuck apply thread. Repeated while this lasts. */
 };
