@@ -55,7 +55,8 @@ static void refuse_user(struct request *request, enum right needed, const char *
     late_respond(request, &response);
 }
 
-/* True if a rejection with @status depends on this node's copy of the tokens and rights. */
+/* True if a rejection with @status depends on this node's copy of the tokens and rights.
+ * STATUS_OK means that the caller is known, but lacks the right. */
 static bool is_for_rights(enum status status)
 {
     return status == STATUS_OK || status == STATUS_NOT_FOUND || status == STATUS_INVALID;
@@ -172,7 +173,8 @@ static bool has_right(struct request *request, const struct caller *caller, enum
     return true;
 }
 
-/* Authenticate the caller and check @needed. If it lacks the right: STATUS_OK and *@may false. */
+/* Authenticate the caller, and set *@may to whether it has the right @needed. A missing right is
+ * not an error: the result is still STATUS_OK. */
 static enum status judge(struct request *request, enum right needed, bool *may, struct error *why)
 {
     struct view *view;
@@ -261,7 +263,7 @@ static enum status find_again(struct api_thread *thread, struct view *view,
     return status;
 }
 
-/* True if the user's JWT has expired, by the clock that user_tokens_set_time() describes. */
+/* True if the user's JWT has expired, by the majority clock or, if unknown, by cluster time. */
 static bool has_ended(struct api_thread *thread, const struct view *view,
                       const struct access_grant *grant)
 {
@@ -395,7 +397,7 @@ static void on_whoami_confirmed(struct request *request, struct view *view)
     struct error why;
     enum status status = describe_caller(request, &response.body, &why);
 
-    (void)view; /* describe_caller() has used the same view, through reads_view_begin(). */
+    (void)view; /* describe_caller() gets this view itself, from reads_view_begin(). */
     request->on_unconfirmed = NULL;
     answer_whoami(request, status, &response, &why);
 }

@@ -18,13 +18,13 @@ MUST_USE bool access_allow(struct request *request, enum right needed);
 struct access_grant {
     enum request_link link;
     enum right right;
-    /* If a token grants partial rights, the revision of its entry: the grant ends when the entry
-     * changes. Otherwise 0. */
+    /* For a caller with partial rights, the revision of its token or issuer; otherwise 0. Any
+     * change to such a token ends the grant. */
     uint64_t entry_revision;
     struct request_voucher voucher; /* The issuer settings and key that accepted a user's JWT. */
-    uint64_t expires_at_ms;         /* When a user's JWT expires; @issuer is its issuer. */
+    uint64_t expires_at_ms;         /* When a user's JWT expires; 0 for other callers. */
     uint8_t issuer_size;
-    char issuer[LIMIT_NAMESPACE_BYTES];
+    char issuer[LIMIT_NAMESPACE_BYTES]; /* The name of the issuer of a user's JWT. */
     bool has_token;
     uint8_t token_hash[TOKEN_HASH_BYTES];
     uint8_t ns_size;

@@ -10,7 +10,9 @@
 #include "base/text/percent.h"
 #include "storage/json/jsontext.h"
 
-#define PATH_BYTES 2048u /* A longer path would push the other fields off the log line. */
+#define PATH_BYTES                                                                                 \
+    2048u /* Paths are truncated to this, to leave room for the other log fields.                  \
+           */
 
 static bool is_refusal(const struct response *response)
 {
@@ -26,7 +28,7 @@ static bool is_next_part(const struct request *request)
            request_header(request, "if-match", &tag);
 }
 
-/* The beginning and the end of an import are audited, not its thousands of batches. */
+/* True for a batch of an import. Batches are not audited, because an import has thousands. */
 static bool is_batch(const struct request *request)
 {
     return request->route != NULL && strstr(request->route, "/batches/") != NULL;
@@ -103,7 +105,8 @@ static const uint8_t *find_erased_user(const struct request *request)
                : NULL;
 }
 
-/* The caller to log. An erasure omits the caller's user id, which may be the one being erased. */
+/* Return the caller's name for the log. For a request to erase a user, the name omits the
+ * caller's user id, which may be the one being erased. */
 static struct slice caller_of(const struct request *request)
 {
     return find_erased_user(request) != NULL ? request_token_name(request)
@@ -155,7 +158,7 @@ void access_audit(const struct request *request, const struct response *response
         log_fields_add_text(&fields, "error.message", jsontext_decode(detail, &decoded));
     }
     traceparent_add_fields(&trace, &fields);
-    /* A user id may contain spaces, which separate the fields of the log line. */
+    /* Percent-encode the caller: a user id may contain spaces, which separate the log's fields. */
     percent_encode(caller_of(request), PERCENT_UNRESERVED "/()", &caller);
     log_write_with_fields(
         LOG_INFO, "audit", &fields,

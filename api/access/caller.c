@@ -48,7 +48,7 @@ static void take_row(const struct token_row *row, struct caller *caller)
     *caller = (struct caller){.name = row->name, .rights = row->rights, .revision = row->revision};
 }
 
-/* True if @token was derived from the cluster's authority, as nodes do to download backups. */
+/* True if @token is a node token, which nodes derive from authority.pem to download backups. */
 static bool is_of_node(const struct request *request, struct slice token)
 {
     struct authority_file *file = node_authority(request->thread->node);
@@ -142,8 +142,8 @@ static enum status find_user(const struct request *request, struct view *view, s
 
 /* --- Identifying the caller --- */
 
-/* True if the cluster has an authority and this node has not applied the first entry yet. Until
- * then, the node knows no tokens, nor which rights anonymous requests have. */
+/* True if the cluster has an authority (authority.pem), and this node has not applied the first
+ * log entry yet. The node then knows neither the tokens nor the rights of anonymous requests. */
 static bool is_undecided(const struct request *request, const struct view *view)
 {
     return view->state->revision == 0 && certificates_have_authority(request->thread->certificates);

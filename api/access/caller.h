@@ -9,7 +9,8 @@
 #include "storage/nouns/token.h"
 #include "storage/state/view.h"
 
-/* The strings point into the view, the request, the error or the thread, until the next lookup. */
+/* An identified caller. Its strings are borrowed from the view, the request, the error or the
+ * thread's caches, and are valid only until the next lookup. */
 struct caller {
     struct slice name; /* Token or issuer name, "(socket)" or "(node)"; empty if anonymous. */
     struct slice user; /* The user id; empty if the caller is not a user or the JWT has no id. */

@@ -132,7 +132,8 @@ static void answer_preflight(const struct request *request, bool may_write,
                     may_write ? ", PUT, POST, PATCH, DELETE" : "");
     response_header(response, "Access-Control-Allow-Headers", "%.*s%s" REQUEST_HEADERS,
                     (int)asked.size, (const char *)asked.data, asked.size > 0 ? ", " : "");
-    /* Read-only origins must not cache this: the browser would then POST without a preflight. */
+    /* Disable preflight caching for read-only origins. POST is a CORS-safelisted method, so a
+     * cached preflight for GET would also let the page POST with the allowed headers. */
     response_header(response, "Access-Control-Max-Age", "%s", may_write ? "600" : "0");
 }
 

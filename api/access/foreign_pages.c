@@ -6,7 +6,8 @@
 #include "api/http/problem.h"
 #include "base/text/word_list.h"
 
-/* A POST that only reads is not a write: the browser hides its response from a foreign page. */
+/* True if the request may change data. A POST that only reads does not count, because the
+ * browser hides its response from a page of another origin. */
 static bool is_write(const struct request *request)
 {
     return request->method != METHOD_GET && request->method != METHOD_HEAD &&

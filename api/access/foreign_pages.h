@@ -1,8 +1,8 @@
 /* CSRF protection: prevents web pages of other origins from writing without a token.
  *
  * A browser sends a form or a bodyless POST to any server without a preflight, and only hides the
- * response from the page. It does identify the request's source: in Sec-Fetch-Site over HTTPS and
- * to localhost, and in Origin everywhere. Other clients send neither header. */
+ * response from the page. Such requests are recognized by Sec-Fetch-Site, which browsers send over
+ * HTTPS and to localhost, or else by Origin. Clients other than browsers send neither header. */
 #ifndef HOLDFAST_API_FOREIGN_PAGES_H
 #define HOLDFAST_API_FOREIGN_PAGES_H
 

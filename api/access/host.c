@@ -56,7 +56,7 @@ bool host_is_private(struct slice host)
 
     if (domain.size == name.size || (domain.size > 0 && isdigit(domain.data[0])) ||
         memchr(name.data, ':', name.size) != NULL) {
-        return true; /* A single label, or an IPv4 or IPv6 address. */
+        return true; /* A name without dots, or an IPv4 or IPv6 address. */
     }
     for (size_t i = 0; i < sizeof domains / sizeof *domains; i++) {
         is_found = is_found || is_same(domain, slice_of_string(domains[i]));

@@ -12,7 +12,7 @@
 
 #include "api/http/request.h"
 
-/* Check the Host header of an authorized request. If it fails, responds 403 and returns false. */
+/* Check the Host header of an authorized request. Responds 403 and returns false if rejected. */
 MUST_USE bool host_allow(struct request *request);
 
 /* True if the Host value @host is an IP address or a name that cannot be publicly registered. */

@@ -27,11 +27,11 @@
 #define MAX_JOBS   8u
 /* Attempts to merge one fetched key set; concurrent issuer updates force retries. */
 #define MAX_MERGES 4u
-/* Minimum interval between fetches that are triggered by key ids seen only once. */
+/* Minimum interval between fetches for signature failures whose JWT header has not repeated. */
 #define QUIET_MS 60000u
 #define HEADERS  1024u
-/* A JWT header counts as repeated after this many signature failures. A rejected request is
- * checked twice, so one request alone causes two. */
+/* A JWT header counts as repeated after this many signature failures. It must be above two,
+ * because a single rejected request is checked twice. */
 #define REPEATED 3u
 
 /* The refresh state of an issuer that has a keys_url. */
@@ -41,7 +41,7 @@ struct source {
     struct buffer url;
     uint64_t created_at_ms;
     uint64_t revision;
-    uint64_t listed_at; /* The last refresher->revision at which the issuer had a keys_url. */
+    uint64_t listed_at; /* Differs from refresher->revision if the issuer or its URL is gone. */
     uint64_t allowed_ms;
     uint64_t due_ms;
     uint64_t quiet_until_ms;
@@ -70,11 +70,12 @@ struct job {
 struct key_refresher {
     struct api_thread *thread;
     uv_timer_t timer;
-    uint64_t revision; /* The issuers' summary revision when @sources was last updated. */
+    uint64_t revision; /* Revision of the last issuer change that @sources reflects. */
     unsigned n_jobs;
     pthread_mutex_t mutex; /* Held to modify the sources, and to read them from other threads. */
     struct queue sources;
-    /* Signature failures by JWT header hash. A new key's header repeats; random ones do not. */
+    /* Counts signature failures by hash of the JWT header. Tokens signed with a new key share
+     * their header, so a repeated header triggers a fetch sooner than random ones do. */
     struct {
         uint32_t hash;
         uint32_t misses;
@@ -122,8 +123,9 @@ static uint64_t cluster_time_ms(struct key_refresher *refresher)
     return api_node_status(refresher->thread)->time_ms;
 }
 
-/* Return half the time until the earliest removal time in @keys (key_merge.h). Fetches thus get
- * more frequent: each node can still find the key again, and the removal is not late. */
+/* Return the maximum delay of the next fetch: half the time until a key in @keys is due for
+ * removal (key_merge.h). Fetches become more frequent as that time nears, so each node has several
+ * chances to find the key again, and otherwise the key is removed on time. */
 static uint64_t wait_for_marks_ms(struct key_refresher *refresher, struct slice keys)
 {
     const uint64_t mark_ms = key_merge_first_mark(keys);
@@ -144,8 +146,8 @@ static void make_due_within(struct key_refresher *refresher, struct source *sour
 
 /* --- Fetching and storing keys --- */
 
-/* Parse the response into job->keys. A well-formed set without a usable key fails, but still
- * yields an empty set, which withdraws the stored keys. */
+/* Parse the response into job->keys. For a well-formed set without a usable key, returns an
+ * error but still stores an empty set, so that the issuer's keys are eventually removed. */
 static enum status read_response(struct job *job, struct slice text)
 {
     const enum status status = jwt_keys_convert(text, &job->keys, &job->error);
@@ -281,7 +283,7 @@ static void merge_keys(struct job *job)
     if (merged.size == 0) {
         end_job(job, job->wait_ms);
     } else if (api_node_status(thread)->leader_id == 0) {
-        end_job(job, PAUSE_MS); /* Without a leader, the keys' removal times may be wrong. */
+        end_job(job, PAUSE_MS); /* Without a leader, removal times may be wrong: retry later. */
     } else {
         store_keys(job, row.revision, buffer_slice(&merged));
     }
@@ -375,8 +377,8 @@ static enum status list_sources(struct key_refresher *refresher, struct view *vi
     return view_all_issuers(view, on_row, refresher);
 }
 
-/* Return the due source whose last fetch is oldest, with a new job, or NULL. Also removes the
- * sources of issuers that were deleted or no longer have a keys_url. */
+/* Among the sources that are due, return the one whose last fetch is oldest, and allocate its
+ * job. Returns NULL if none is due. Also frees the sources whose issuer or keys_url is gone. */
 static struct source *take_due(struct key_refresher *refresher)
 {
     uint64_t now_ms = api_now_ms(refresher->thread);

@@ -2,7 +2,8 @@
  *
  * Each node fetches that URL periodically, and when a token's signature fails. It merges the
  * response with the stored keys (key_merge.h), and writes any change on the condition that the
- * issuer's revision is unchanged. A failed fetch changes nothing, and raises JOB_WARNING_KEYS.
+ * issuer's revision is unchanged. A failed fetch raises JOB_WARNING_KEYS. It leaves the stored keys
+ * unchanged, unless the response is a well-formed set without a usable key.
  *
  * The refresher runs on the loop of one api thread. Each fetch runs on a short-lived thread. */
 #ifndef HOLDFAST_API_KEY_REFRESHER_H

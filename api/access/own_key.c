@@ -11,8 +11,9 @@
 #include "storage/nouns/idempotency.h"
 #include "storage/schema/feature.h"
 
-/* True if an anonymous @key must stay unhashed, as it did below FEATURE_LEVEL_USER_PRIVACY: a
- * request that is retried during or after an upgrade must still find its stored response. */
+/* True if the anonymous @key must stay unhashed: the cluster is below
+ * FEATURE_LEVEL_USER_PRIVACY, or @key has a response that was stored below that level. A request
+ * that is retried during or after an upgrade must still find its stored response. */
 static bool is_of_earlier_level(struct view *view, struct slice ns, struct slice key)
 {
     struct idempotency_record record;
@@ -22,7 +23,7 @@ static bool is_of_earlier_level(struct view *view, struct slice ns, struct slice
     if (feature_level_read(view->txn, &level) == STATUS_OK && level < FEATURE_LEVEL_USER_PRIVACY) {
         return true;
     }
-    /* is_counted is false only in responses that were stored before that feature level. */
+    /* Only responses stored below FEATURE_LEVEL_USER_PRIVACY have is_counted false. */
     return view_namespace(view, ns, &row) == STATUS_OK &&
            idempotency_find(view->txn, row.id, key, view->state->time_ms, &record) == STATUS_OK &&
            !record.is_counted;
@@ -37,7 +38,7 @@ static bool stays_as_sent(const struct request *request, struct slice key)
         return key.size == 0;
     }
     if (!grammar_is_hashed_key(key) || request->right == RIGHT_ADMIN) {
-        return true; /* An admin may see all stored responses anyway. */
+        return true; /* An admin's key needs no hashing: admins may see all stored responses. */
     }
     view = reads_view_begin(request->thread->reads);
     if (view == NULL) {
@@ -64,8 +65,9 @@ static struct slice hash_with_caller(const struct request *request, struct slice
     return arena_copy(arena, slice_of_string(text));
 }
 
-/* True at FEATURE_LEVEL_ORDERED_KEYS or above. The thread's cached level can be 100 ms old, so
- * the state is checked too: then an upgrade rejects only in-flight commands as outdated. */
+/* True at FEATURE_LEVEL_ORDERED_KEYS or above. Once that level is reached, commands built for a
+ * lower one can fail with OUTCOME_OUTDATED. The thread's cached level can be 100 ms old, so also
+ * read the level from the state; then only commands that are already in flight fail. */
 static bool orders_keys(struct api_thread *thread)
 {
     unsigned level = api_feature_level(thread);

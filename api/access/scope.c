@@ -40,7 +40,7 @@ static bool is_own(const struct request *request, struct slice user_id)
     return has_own(request, RIGHT_READ) && slice_equals(user_id, scope_user(request));
 }
 
-/* Reject with 403. Any problem with the token is reported first: it may be the real cause. */
+/* Reject with 403. The message begins with any problem of the token, which may be the cause. */
 static enum status refuse(struct input *input, const char *detail)
 {
     const struct buffer *fault = &input->request->token_fault;
@@ -133,8 +133,8 @@ enum status scope_preconditions(struct input *input, const struct preconditions 
                : refuse(input, "Task-Epoch requires permission to write to the entire namespace");
 }
 
-/* Check that a write keeps or sets @user_id to the caller's id. If @is_new and the field is not
- * set, it defaults to the caller's id. */
+/* True unless the write would remove @user_id, or set it to an id other than the caller's. If
+ * @is_new, a field that is not set receives the caller's id. */
 static bool take_user(const struct request *request, bool is_new, struct text_field *user_id)
 {
     if (user_id->kind == FIELD_SET) {

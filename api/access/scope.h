@@ -24,8 +24,8 @@ MUST_USE enum status scope_sessions(struct input *input, struct slice user_id);
  * it to what the caller may read. If @user_id is the caller, @prefix defaults to "sessions/". */
 MUST_USE enum status scope_changes(struct input *input, struct slice *prefix, struct slice user_id);
 
-/* Like view_session(), but with partial rights, other users' sessions are STATUS_NOT_FOUND, even
- * deleted ones. So are the caller's own sessions if it lacks the right @needed. */
+/* Like view_session(), but for a caller with partial rights, returns STATUS_NOT_FOUND for other
+ * users' sessions, even deleted ones, and for all sessions if it lacks the right @needed. */
 MUST_USE enum status scope_view_session(const struct request *request, enum right needed,
                                         struct view *view, uint64_t namespace_id, struct slice id,
                                         struct session_row *row);
@@ -41,9 +41,10 @@ bool scope_may_see_task(struct slice user_id, const struct session_row *session,
 MUST_USE enum status scope_preconditions(struct input *input,
                                          const struct preconditions *preconditions);
 
-/* Reject @command unless the caller's rights cover all its operations. With partial rights, new
- * sessions and items under {sub} get the caller's user_id, and operations on sessions get the
- * precondition that the caller owns the session. */
+/* Reject @command unless the caller's rights cover all its operations. With partial rights, also
+ * modifies @command: new sessions, and items under a key prefix with {sub}, get the caller's
+ * user_id. Operations on sessions get the precondition that the caller owns the session, except
+ * for reads by a caller who may read the whole namespace. */
 MUST_USE enum status scope_command(struct input *input, struct command *command);
 
 #endif
