@@ -75,7 +75,8 @@ static enum status take_cursor(const struct place *place, struct bulk_operation 
                               "cursor must be the next_cursor from a response to the same request");
 }
 
-/* The caller has set operation->bulk.action, and also its status except for a purge. */
+/* Parse a bulk request. The caller has set operation->bulk.action. It has also set bulk.status,
+ * except for a purge, which takes the status from the body. */
 static enum status take_request(struct input *input, const char *const *names,
                                 struct operation *operation)
 {
@@ -104,8 +105,8 @@ static enum status take_request(struct input *input, const char *const *names,
 }
 
 /* True if @body contains the name of a retry filter field. Other bodies are ignored, because
- * released clients may send any body with a retry. The test is a substring search, so that
- * malformed JSON is rejected instead of retrying all tasks. */
+ * released clients may send any body with a retry. This is a substring search, so that a filter in
+ * malformed JSON is still parsed and rejected. Ignoring it would retry all failed tasks. */
 static bool names_a_field(struct slice body)
 {
     for (const char *const *name = retry_names; *name != NULL && body.size > 0; name++) {

@@ -76,7 +76,7 @@ static void on_turn(struct subscriber *subscriber)
     bool must_stop;
 
     if (view == NULL) {
-        return; /* In these cases, on_change() in polls.c ends all waiting polls. */
+        return; /* At shutdown or without a view, on_change() in polls.c ends all waiting polls. */
     }
     must_stop = !are_current(view, holdings);
     reads_view_end(thread->reads);
@@ -111,7 +111,7 @@ struct poll_holdings *poll_holdings_begin(struct request *request,
         holding->epoch = poll->held[i].epoch;
         watch_begin(request->thread->watches, &holding->watch, view, WATCH_TASK, namespace_id,
                     poll->held[i].id);
-        /* The task may have changed since the poll's log entry was executed. */
+        /* The watch reports only later changes, so check whether the attempt is already over. */
         if (!is_current(view, holding)) {
             on_news(&holding->watch, &(struct watch_news){.cause = WATCH_OTHER});
         }

@@ -1,5 +1,6 @@
-/* Watches the tasks that the worker of a waiting poll holds, so that the poll returns as soon as
- * the worker has to stop one of them. Used only on the request's api thread. */
+/* A waiting poll lists the tasks that its worker is running ("holding"). This module watches
+ * them, so that the poll returns as soon as one must be stopped. Used only on the request's api
+ * thread. */
 #ifndef HOLDFAST_API_POLL_HOLDINGS_H
 #define HOLDFAST_API_POLL_HOLDINGS_H
 

@@ -103,7 +103,8 @@ static void refuse_fenced(struct request *request, uint64_t epoch)
 
 /* --- Waiting, or submitting to the log --- */
 
-/* Allocate the state that @request needs to wait, either now or after the log gave it no task. */
+/* Allocate the poll's wait state as request->state. A poll that is submitted to the Raft log
+ * needs it too, because it waits if it gets no task. */
 static struct poll *keep(struct request *request, const struct poll_operation *given,
                          uint64_t wait_ms)
 {
@@ -272,8 +273,8 @@ bool polls_take_back(struct request *request, struct response *response)
     struct slice key;
     bool waits;
 
-    /* The response is now stored under the Idempotency-Key. If the poll were submitted again, it
-     * would get that response and never a task. */
+    /* A poll with an Idempotency-Key must not wait again. Its response is now stored under that
+     * key, so submitting it again would return the same response, and never a task. */
     if (request_header(request, "idempotency-key", &key)) {
         return false;
     }

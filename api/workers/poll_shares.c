@@ -1,8 +1,8 @@
 #include "api/workers/poll_shares.h"
 
-/* Tasks may arrive at regularly spaced revisions, which must not always select the same node.
- * The factor is 2^64 divided by the golden ratio (Knuth, "The Art of Computer Programming",
- * 6.4). */
+/* Scramble @revision, so that tasks that arrive at regularly spaced revisions do not all go to the
+ * same node. The factor is 2^64 divided by the golden ratio (Knuth, "The Art of Computer
+ * Programming", 6.4). */
 static uint32_t mix(uint64_t revision)
 {
     return (uint32_t)((revision * 0x9E3779B97F4A7C15ull) >> 32);

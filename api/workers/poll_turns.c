@@ -7,14 +7,17 @@
 
 #include "base/core/memory.h"
 
-#define PLACES      1024u
-#define ROUNDS      64u /* Rounds per revision that get distinct marks. */
-#define LEAST_ALONE 32u /* poll_turn_go_alone() is true for this many calls, at any pace. */
+#define PLACES 1024u
+/* Rounds per revision that the table can tell apart; see find(). */
+#define ROUNDS 64u
+/* poll_turn_go_alone() returns true for this many calls, however much time they span. */
+#define LEAST_ALONE 32u
 #define TAKEN_BITS  16u
 #define MOST_TAKEN  ((1u << TAKEN_BITS) - 1)
 
-/* Indexed by the agent's hash. Each of @places holds a mark derived from the agent, revision and
- * round, and in its low TAKEN_BITS the number of reserved tasks. */
+/* All arrays are indexed by the agent's hash. An entry of @places has the number of reserved tasks
+ * in its low TAKEN_BITS. The other bits identify the agent, revision and round to which that
+ * number belongs. */
 struct poll_turns {
     atomic_uint_least64_t places[PLACES];
     atomic_uint_least64_t alone_until_ms[PLACES]; /* Agents whose hashes collide share a value. */

@@ -1,7 +1,7 @@
-/* When the state changes, or a pause or rate limit allows the next start, on_change() finds the
- * agents with ready tasks. It submits as many waiting polls to the Raft log as these tasks need, in
- * order of arrival. The tasks are divided among the nodes (poll_shares.h), and then among the
- * threads of a node (poll_turns.h).
+/* on_change() runs when the state changes, or when an agent's pause or rate limit lets a task
+ * start. It finds the agents with ready tasks, and submits as many waiting polls to the Raft log as
+ * these tasks need, in order of arrival. The tasks are divided into shares for the nodes
+ * (poll_shares.h), and then among the threads of a node (poll_turns.h).
  *
  * The node or thread that is responsible for a task may have no waiting poll, or its poll may fail.
  * So the others check again after a short delay, and try to take the remaining tasks. If no other
@@ -23,13 +23,14 @@
 #include "storage/state/change.h"
 #include "storage/tasks/look.h"
 
-/* With more new change records than this, recheck all agents and polls instead of reading them. */
+/* If more change records than this are unread, skip them, and recheck all agents and polls. */
 #define MOST_CHANGES 2000u
 /* Delay before a thread checks whether the tasks that it left to other nodes are still ready. */
 #define SHARED_MS 10u
 /* Delay before a thread rechecks the tasks that it left to other threads. */
 #define LEFT_MS 100u
-/* How long a node ignores the shares of an agent after no other node took a task left to them. */
+/* If the other nodes do not take their share of an agent's tasks, this node tries to take all of
+ * that agent's tasks for this long. */
 #define ALONE_MS 10000u
 
 /* An agent that has waiting polls on this thread. */
@@ -39,9 +40,11 @@ struct polled_agent {
     uint64_t namespace_id;
     struct queue waiting;
     bool has_news;
-    uint64_t changed;      /* The revision in which the agent's tasks last changed. */
-    uint64_t round;        /* How often @again has fired without a change to @changed. */
-    uint64_t left;         /* Object id of the first ready task at leave_to_nodes(), or 0. */
+    /* The revision in which the agent's tasks last changed; a time if on_start_due() set it. */
+    uint64_t changed;
+    uint64_t round; /* How often @again has fired without a change to @changed. */
+    /* Object id of the first ready task when leave_to_nodes() last ran; 0 if it has not run. */
+    uint64_t left;
     struct deadline again; /* Timer to recheck the tasks left to other nodes or threads. */
     uint64_t again_ms;     /* When @again fires, on the loop's clock; 0 if it is not armed. */
     uint64_t left_at;      /* The value of @changed when @again was armed. */
@@ -158,9 +161,9 @@ static void go_on(struct polls *polls, struct poll *poll)
     queue_push(&polls->going, &poll->link);
 }
 
-/* Submit or finish the polls that go_on() has queued. This is a separate step, because an
- * immediate response lets the connection start its next request, which may be a poll and change the
- * queues. */
+/* Submit or finish the polls that go_on() has queued. go_on() cannot do this itself: an immediate
+ * response lets the connection start its next request, which may be a poll and change the queues
+ * while they are being iterated. */
 static void send_going(struct polls *polls)
 {
     struct link *link;
@@ -212,8 +215,9 @@ static void withdraw_earlier(struct polled_agent *agent, const struct poll *poll
     }
 }
 
-/* Recheck the agent at cluster time @until_ms, when it may start a task. Both clocks count whole
- * milliseconds, so the timer adds one to keep the poll from reaching the log too early. */
+/* Recheck the agent at cluster time @until_ms, when it may start a task. The timer waits an
+ * extra millisecond, because rounding could otherwise make the poll reach the Raft log too
+ * early. */
 static void await_next_start(struct polled_agent *agent, const struct view *view, uint64_t until_ms)
 {
     uint64_t state_ms = view->state->time_ms;
@@ -306,8 +310,8 @@ static void note_news(struct polled_agent *agent, uint64_t revision)
     agent->round = 0;
 }
 
-/* An instance has changed: another process registered under its name, or its lease expired. If
- * it has a waiting poll, queue the poll for submission, so that the worker finds out. */
+/* An instance has changed, for example because another process registered under its name or its
+ * lease expired. Queue its waiting poll, if any, for submission, so that the worker finds out. */
 static void tell_instance(struct polls *polls, const struct change *change)
 {
     struct polled_agent *agent = find_agent(polls, change->namespace_id, change->agent_id);
@@ -341,7 +345,8 @@ static void note_change(void *data, const struct change *change)
     }
 }
 
-/* Used if changes were skipped: compare each waiting poll with the state. This may free @agent. */
+/* Queue the polls of @agent for which poll_is_outdated() is true. Used if change records were
+ * skipped. This may free @agent. */
 static void tell_outdated(struct polls *polls, struct view *view, struct polled_agent *agent)
 {
     struct link *link = queue_first(&agent->waiting);
@@ -416,8 +421,8 @@ static uint32_t count_wanted(const struct polled_agent *agent)
     return n;
 }
 
-/* Give the other nodes SHARED_MS to take their shares. @first is the object id of the first
- * ready task; the timer restarts when it changes. */
+/* Give the other nodes SHARED_MS to take their shares of the ready tasks. @first is the object
+ * id of the first ready task; if it differs from the last call's, the timer restarts. */
 static void leave_to_nodes(struct polled_agent *agent, uint64_t first)
 {
     if (agent->left != first) {
@@ -536,7 +541,8 @@ static void on_start_due(struct deadline *deadline)
     struct polled_agent *agent = CONTAINER_OF(deadline, struct polled_agent, start);
 
     agent->resumed_ms = agent->next_start_ms;
-    /* The time stands in for a revision, because all threads have the same value. */
+    /* Pass the start time in place of a revision. Dividing the tasks only needs a new value that
+     * is the same on all threads. */
     note_news(agent, agent->next_start_ms);
     on_change(&agent->polls->subscriber);
 }

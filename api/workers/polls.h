@@ -33,7 +33,7 @@ struct poll {
     struct deadline deadline;
     struct poll_holdings *holdings; /* Watches the held tasks while the poll waits. */
     bool has_gone;                  /* The poll was submitted to the log to take a ready task. */
-    bool is_orphaned;               /* Its namespace was deleted or replaced while it waited. */
+    bool is_orphaned;               /* The poll's namespace was deleted or replaced. */
 };
 
 /* Make @poll wait until there is work or it times out; @view had no work for it. @next_start_ms
@@ -41,8 +41,8 @@ struct poll {
  * does. */
 void polls_wait(struct poll *poll, const struct poll_operation *given, struct view *view,
                 uint64_t namespace_id, uint64_t next_start_ms);
-/* Like polls_wait(), for a poll that got nothing from the log. It goes to the front of the
- * queue. */
+/* Like polls_wait(), for a poll that was submitted to the Raft log but got no task. It goes to
+ * the front of the agent's queue. */
 void polls_wait_again(struct poll *poll, const struct poll_operation *given, struct view *view,
                       uint64_t namespace_id);
 

@@ -24,7 +24,8 @@ static enum status take_text(const struct place *place, const char *name, struct
     return STATUS_OK;
 }
 
-/* All members must support extended cron: any may become the leader, which runs the schedules. */
+/* Make the request require FEATURE_LEVEL_EXTENDED_CRON. All members must support the syntax,
+ * because any of them may become the leader, which runs the schedules. */
 static void require_extended_cron(struct input *input)
 {
     if (input->feature_level < FEATURE_LEVEL_EXTENDED_CRON) {
@@ -100,8 +101,8 @@ static enum status take_zone(const struct place *place, struct schedule_operatio
     return STATUS_OK;
 }
 
-/* By default, a schedule's tasks have their own lane, in which a new task replaces a waiting
- * one. */
+/* Parse and encode the schedule's "task". By default, its lane is the schedule's @id, and a new
+ * task replaces one that is still waiting in that lane. */
 static enum status take_scheduled_task(const struct place *place, struct slice id,
                                        struct slice *encoded)
 {

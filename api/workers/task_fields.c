@@ -21,7 +21,7 @@ const struct outline task_fields_outline[] = {
     OUTLINE_TEXT("value"),
     {0}};
 
-/* Reject the request with a message made of the name of @field, @problem and @more. */
+/* Reject the request. The message is @field's name, followed by @problem and @more. */
 static enum status refuse_field(const struct place *place, const struct task_field *field,
                                 const char *problem, const char *more)
 {
@@ -224,8 +224,9 @@ static struct slice make_label(struct input *input, struct slice text)
     return text;
 }
 
-/* The error's strings are truncated or cleaned up, never rejected for their size or content.
- * After a rejection, the attempt would not end, and the task would run again. */
+/* Parse "error". Its strings are truncated or cleaned up, never rejected for their size or
+ * content. If the request were rejected, the attempt would not end, and the task would run
+ * again. */
 static enum status take_error(const struct place *place, struct task_operation *task)
 {
     static const char *const names[] = {"type", "message", NULL};

@@ -240,7 +240,7 @@ static uint64_t hash_filter(const struct request *request, const struct task_fil
     cursor_filters_add(&filters, filter->blocks);
     cursor_filters_add_number(&filters, filter->has_status ? 1 + (uint64_t)filter->status : 0);
     cursor_filters_add_number(&filters, filter->order);
-    /* Hashed only if set, so that cursors without this filter stay valid on older versions. */
+    /* Hash "parent" only if it is set, so that other cursors keep the hash of older versions. */
     if (filter->parent.size > 0) {
         cursor_filters_add(&filters, filter->parent);
     }

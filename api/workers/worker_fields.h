@@ -9,7 +9,8 @@ MUST_USE enum status worker_fields_agent(struct input *input, const json_t *obje
                                          struct agent_operation *agent);
 MUST_USE enum status worker_fields_instance(struct input *input, const json_t *object,
                                             struct instance_operation *instance);
-/* A poll's body is {epoch, holding, complete?, take?, wait_ms?}. Results are kept as JSON text. */
+/* A poll's body is {epoch, holding?, complete?, take?, wait_ms?}. The results of the tasks in
+ * "complete" are kept as JSON text. */
 extern const struct outline worker_fields_poll_outline[];
 extern const struct outline worker_fields_outline[]; /* For agent and instance bodies. */
 MUST_USE enum status worker_fields_poll(struct input *input, const json_t *object,
