@@ -2,15 +2,16 @@
 
 #include "base/core/limits.h"
 
-/* Larger values avoid page faults in busy threads. Keep this below 32 MiB, the size of a table
- * that LMDB allocates: otherwise each test restore allocates one in a thread's heap, which never
- * returns that memory to the system. */
+/* The range of budget.kept_bytes. Larger values avoid page faults in busy threads. The maximum
+ * must stay below 32 MiB, the size of a table that LMDB allocates. Otherwise each test restore
+ * would put that table in a thread's heap, which never returns the memory to the system. */
 #define MOST_KEPT_BYTES  (24u << 20)
 #define LEAST_KEPT_BYTES (1u << 20)
 /* Smaller flushes would rewrite the same B-tree pages more often. */
 #define LEAST_FLUSH_BYTES (48U << 20)
 #define LEAST_FLUSH_PAGES (LIMIT_FLUSH_PAGES / 4)
-/* Each log checkpoint forces a flush, and libraft keeps two checkpoints' worth of log in memory. */
+/* A compromise: smaller checkpoints force more flushes, and larger ones need more memory,
+ * because libraft keeps the log entries of two checkpoint intervals. */
 #define LEAST_CHECKPOINT_BYTES (16U << 20)
 
 /* Interpolate linearly from @least at BUDGET_LEAST_BYTES to @most at BUDGET_FULL_BYTES. */

@@ -21,7 +21,7 @@ struct budget {
     uint64_t apply_bytes;      /* Entries awaiting execution; at most LIMIT_APPLY_BYTES. */
     uint64_t flush_bytes;      /* Executed but unflushed writes; at most LIMIT_FLUSH_BYTES. */
     uint64_t flush_pages;      /* Pages that one flush may change; at most LIMIT_FLUSH_PAGES. */
-    uint64_t checkpoint_bytes; /* Default checkpoint size; at most LIMIT_CHECKPOINT_BYTES. */
+    uint64_t checkpoint_bytes; /* Default log size per checkpoint; <= LIMIT_CHECKPOINT_BYTES. */
     uint64_t kept_bytes;       /* Free memory that malloc() keeps for each thread. */
     /* If an entry leaves more than flush_bytes unflushed, execution waits for the flush. */
     bool waits_for_large_flush;

@@ -1,7 +1,7 @@
-/* Errors and abnormal exits, for an error tracker (daemon/sentry).
+/* Reports errors and abnormal exits (incidents) to an observer: the error tracker in daemon/sentry.
  *
- * The text of an incident leaves the machine, so it never contains client data or secrets. Until
- * an observer is set, these functions have no effect. Any thread; they allocate nothing. */
+ * The text of an incident leaves the machine, so it must not contain client data or secrets. Until
+ * an observer is set, nothing is reported. Any thread may call these functions; none allocates. */
 #ifndef HOLDFAST_BASE_INCIDENT_H
 #define HOLDFAST_BASE_INCIDENT_H
 
@@ -12,7 +12,7 @@
 
 enum incident_kind {
     INCIDENT_ERROR, /* The process continues. */
-    INCIDENT_FATAL  /* The process is about to exit. Allowed in a signal handler. */
+    INCIDENT_FATAL  /* The process is about to exit. May be reported from a signal handler. */
 };
 
 struct incident_observer {

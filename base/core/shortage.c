@@ -53,8 +53,8 @@ static uint64_t room_bytes(uint64_t limit_bytes, unsigned column)
     return limit_bytes > used ? limit_bytes - used : 0;
 }
 
-/* Describe in @shortage the memory rlimit with the least headroom, if that is below
- * @wanted_bytes. */
+/* Find the memory rlimit with the least headroom. If that headroom is below @wanted_bytes,
+ * describe the limit in @shortage. */
 static void blame_memory_limit(struct shortage *shortage, uint64_t wanted_bytes)
 {
     uint64_t addresses = shortage_limit(RLIMIT_AS);
@@ -77,7 +77,7 @@ struct shortage shortage_of_memory(void)
 {
     struct shortage shortage = {"the operating system refused to allocate more memory"};
 
-    /* Memory may have been freed since the failure, so blame the tightest limit in any case. */
+    /* Name the tightest limit whatever its headroom: memory may have been freed meanwhile. */
     blame_memory_limit(&shortage, UINT64_MAX);
     return shortage;
 }
