@@ -212,7 +212,7 @@ enum status certificate_files_open(const struct certificate_files_options *optio
         status = thread_start(&opened->thread, "certificates", run, opened, error);
     }
     if (status != STATUS_OK) {
-        opened->is_closing = true; /* No thread was started, so there is none to join. */
+        opened->is_closing = true; /* No thread was started, so closing must not join one. */
         certificate_files_close(opened);
         return status;
     }

@@ -182,8 +182,9 @@ static bool is_for_unsent(const struct certificate *own, const char *name)
     return server_names_may_be_unsent(name) && certificate_is_for(own, name);
 }
 
-/* True if the --tls-cert certificate @own suits the client. Without SNI, the client may have
- * used any name that some clients omit from SNI, so any such name in @own is enough. */
+/* True if the --tls-cert certificate @own covers the client's SNI name. Without SNI, the name is
+ * unknown, so it is enough that @own covers the local address, or an entry of --tls-names that
+ * clients may omit from SNI. */
 static bool is_wanted(const struct certificates *certificates, const struct certificate *own,
                       const struct names *names)
 {
@@ -211,8 +212,8 @@ struct certificate *certificates_choose(struct certificates *certificates, const
     if (own != NULL && is_wanted(certificates, own, &names)) {
         return own;
     }
-    /* Read the version first, so a concurrent key change makes the cache entry outdated, instead
-     * of caching a certificate from the old authority under the new version. */
+    /* Read the version before the authority. Otherwise, a concurrent key change could cache a
+     * certificate from the old authority under the new version. */
     version = certificates->authority == NULL ? 0 : authority_file_version(certificates->authority);
     authority = get_authority(certificates);
     if (authority == NULL) {

@@ -1,7 +1,8 @@
 /* Chooses the TLS certificate for a client. The --tls-cert certificate is used if it covers the
- * name in SNI or, without SNI, the local address or an address or dotless name in --tls-names.
- * Otherwise the cluster's authority issues one for the SNI name, the local address, localhost and
- * --tls-names, so that any client can verify it with ca.pem. Thread-safe, except open and close. */
+ * client's SNI name. Without SNI, it is used if it covers the local address, or an address or
+ * dotless name in --tls-names. Otherwise the cluster's authority, if there is one, issues a
+ * certificate for the SNI name, the local and advertised addresses, localhost and --tls-names, so
+ * that any client can verify it with ca.pem. Thread-safe, except open and close. */
 #ifndef HOLDFAST_API_CERTIFICATES_H
 #define HOLDFAST_API_CERTIFICATES_H
 

@@ -30,7 +30,7 @@ struct jwk_algorithm {
     bool is_pss;
 };
 
-/* Besides "EdDSA", RFC 9864 defines an algorithm name for each Edwards curve. */
+/* The supported algorithms. Edwards curves have two names each: "EdDSA", and that of RFC 9864. */
 static const struct jwk_algorithm algorithms[] = {
     {"RS256", NULL, "SHA256", false},
     {"RS384", NULL, "SHA384", false},

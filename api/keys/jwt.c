@@ -52,11 +52,11 @@ static enum status read_object(struct slice part, const char *what, json_t **obj
         buffer_close(&json); /* A failed decode leaves the buffer empty but allocated. */
         return error_set(error, STATUS_INVALID, "its %s is not valid base64url", what);
     }
-    /* Unused claims may hold any JSON, such as numbers beyond 64 bits, and must still parse. */
+    /* Use the lenient outline parser: unused claims may hold numbers beyond 64 bits. */
     status = outline_parse_all(buffer_slice(&json), NULL, object, error);
     buffer_close(&json);
     if (status != STATUS_OK) {
-        /* The result is ignored because it is STATUS_IO if @error is NULL. */
+        /* Return @status instead: error_prefix() returns STATUS_IO if @error is NULL. */
         (void)error_prefix(error, "its %s", what);
         return status;
     }
@@ -180,7 +180,7 @@ static enum status check_times(const struct jwt *jwt, uint64_t now_ms, uint64_t 
     return STATUS_OK;
 }
 
-/* "typ" is a media type, whose "application/" may be left out (RFC 7515, 4.1.9). */
+/* True if the header's "typ" is @type, with or without "application/" (RFC 7515, 4.1.9). */
 static bool has_type(const struct jwt *jwt, const char *type)
 {
     const char *given = json_string_value(json_object_get(jwt->header, "typ"));

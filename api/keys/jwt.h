@@ -30,8 +30,8 @@ bool jwt_is_for(const struct jwt *jwt, struct slice claim, struct slice audience
 /* True if the token has the claim @name with a value other than null. */
 bool jwt_has_claim(const struct jwt *jwt, struct slice name);
 
-/* Check everything but the signature: the token must be a bearer token, have no "crit" header,
- * and be valid at @now_ms. Sets @expires_at_ms, or returns STATUS_PERMISSION. */
+/* Check that the token is a bearer token, has no "crit" header, and is valid at @now_ms. Does
+ * not verify the signature. Sets @expires_at_ms, or returns STATUS_PERMISSION. */
 MUST_USE enum status jwt_check(const struct jwt *jwt, uint64_t now_ms, uint64_t *expires_at_ms,
                                struct error *error);
 /* True if a token that expires at @expires_at_ms has expired, allowing JWT_GRACE_MS of skew. */

@@ -31,7 +31,7 @@ static void set_bytes(json_t *jwk, const char *name, struct slice bytes)
     struct buffer text = BUFFER_EMPTY;
 
     base64_encode(BASE64_URL, bytes, &text);
-    /* Always add the NUL: encoding 0 leaves the buffer unallocated, and jansson rejects NULL. */
+    /* Always append a NUL: for empty @bytes, text.data would be NULL, which jansson rejects. */
     buffer_append_byte(&text, 0);
     CHECK(json_object_set_new(jwk, name, json_string((const char *)text.data)) == 0);
     buffer_close(&text);

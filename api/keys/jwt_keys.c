@@ -165,8 +165,8 @@ enum status jwt_keys_verify(const struct jwt_keys *keys, const struct jwt_signat
                             uint64_t *fingerprint, struct error *error)
 {
     unsigned n_meant = 0;
-    unsigned n_named = 0; /* Keys for the token's algorithm whose "kid" matches. */
-    unsigned n_other = 0; /* Keys for that algorithm where the key or the token has no "kid". */
+    unsigned n_named = 0; /* Counts keys that fit the token's algorithm and have its "kid". */
+    unsigned n_other = 0; /* Counts fitting keys where the key or the token has no "kid". */
 
     if (!jwk_knows(signature->algorithm)) {
         return error_set(error, STATUS_PERMISSION,
@@ -192,7 +192,7 @@ enum status jwt_keys_verify(const struct jwt_keys *keys, const struct jwt_signat
     return refuse(signature, n_meant, n_named > n_other ? n_named : n_other, error);
 }
 
-/* --- Comparing --- */
+/* --- Comparing key sets --- */
 
 bool jwt_keys_have(const struct jwt_keys *keys, uint64_t fingerprint)
 {

@@ -8,7 +8,9 @@
 #include "storage/json/outline.h"
 
 #define USUAL_LIFETIME_S 300U
-#define LEAST_LIFETIME_S 15U /* Long enough for every node to fetch three times. */
+/* Minimum time for which a key that is missing from a response is kept: enough for three fetches
+ * per node, 4 s apart. */
+#define LEAST_LIFETIME_S 15U
 #define MOST_LIFETIME_S  86400U
 
 static uint64_t lifetime_ms(unsigned max_age_s)
@@ -139,7 +141,7 @@ void key_merge(struct slice stored, const struct key_response *response, struct 
     struct buffer text = BUFFER_EMPTY;
 
     for (size_t i = 0; i < json_array_size(keys); i++) {
-        /* Drop any mark in the response, which may be a copy of our stored set. */
+        /* Drop any removal mark from the response, which may be a copy of the stored set. */
         (void)json_object_del(json_array_get(keys, i), KEY_MERGE_MARK);
     }
     keep_missing(keys, old, response);

@@ -18,8 +18,9 @@ struct key_response {
     unsigned max_age_s;  /* The response's max-age; 0 if it has none. */
 };
 
-/* Append the set that replaces @stored to @merged, or nothing if no key or mark changes. If the
- * set would exceed its limits, marked keys are removed early, the earliest mark first. */
+/* Append to @merged the key set that replaces @stored. Appends nothing if no key or mark
+ * changes. If the set would exceed its limits, marked keys are removed early, the earliest
+ * first. */
 void key_merge(struct slice stored, const struct key_response *response, struct buffer *merged);
 
 /* Return the earliest removal time in @stored, or UINT64_MAX if no key is marked. */

@@ -34,7 +34,7 @@ typedef void (*known_issuer_cb)(void *data, const struct known_issuer *issuer);
 MUST_USE enum status known_issuers_refresh(struct known_issuers *issuers, struct view *view,
                                            known_issuer_cb forget, void *data);
 
-/* Find the first issuer, by name, that matches the token's unverified "iss" and audience.
+/* Find the first issuer, in name order, that matches the token's unverified "iss" and audience.
  * Returns STATUS_NOT_FOUND if none matches "iss", or STATUS_PERMISSION if only the audience
  * differs. In both cases, @error has the reason. */
 MUST_USE enum status known_issuers_find(struct known_issuers *issuers, const struct jwt *jwt,

@@ -7,7 +7,7 @@
 #include "storage/nouns/token.h"
 #include "storage/state/view.h"
 
-#define RECENT_TOKENS 64u /* The last slot is reserved for the token "anonymous". */
+#define RECENT_TOKENS 64u /* Cache slots. The last is reserved for the token "anonymous". */
 
 struct recent_token {
     uint64_t applied_index; /* The applied index when the row was read; 0 if the slot is empty. */

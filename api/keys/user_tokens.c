@@ -216,8 +216,8 @@ void user_tokens_set_time(struct user_tokens *tokens, uint64_t majority_ms, uint
     tokens->now_ms = now_ms;
 }
 
-/* The time for expiry checks: the majority clock if known. Otherwise cluster time, preferably
- * the one that the leader confirmed for @view. */
+/* Return the time for expiry checks: the majority clock if known. Otherwise it is cluster time,
+ * taken from @view if that has a current time, and never earlier than the state's time. */
 static uint64_t time_now(const struct user_tokens *tokens, const struct view *view)
 {
     uint64_t now_ms = view->now_ms != 0 ? view->now_ms : tokens->now_ms;
@@ -259,7 +259,7 @@ enum status user_tokens_find(struct user_tokens *tokens, struct view *view, stru
     token = look_up(tokens, question.hash);
     if (token != NULL && jwt_has_expired(token->expires_at_ms, question.now_ms)) {
         forget(tokens, token);
-        token = NULL; /* verify() then rejects it with the usual error. */
+        token = NULL; /* verify() then rejects the expired token with the usual error. */
     }
     if (token == NULL) {
         status = verify(tokens, &question, &token, &reason);

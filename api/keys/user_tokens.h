@@ -25,8 +25,9 @@ struct user {
 struct user_tokens *user_tokens_create(void);
 void user_tokens_destroy(struct user_tokens *tokens); /* Accepts NULL. */
 
-/* Call before each user_tokens_find(), with majority_ms and time_ms of node_status. Issuers use
- * real time, so cluster time (@now_ms) is used only while the majority clock is unknown (0). */
+/* Set the time for expiry checks; call before each user_tokens_find(). @majority_ms is the
+ * voters' wall clock (raft/protocols/cluster_time.h), which is preferred because issuers use real
+ * time. While it is unknown (0), the cluster time @now_ms is used instead. */
 void user_tokens_set_time(struct user_tokens *tokens, uint64_t majority_ms, uint64_t now_ms);
 
 /* Authenticate the JSON Web Token @text. Returns STATUS_NOT_FOUND if it is not from an issuer of
@@ -35,7 +36,8 @@ void user_tokens_set_time(struct user_tokens *tokens, uint64_t majority_ms, uint
 MUST_USE enum status user_tokens_find(struct user_tokens *tokens, struct view *view,
                                       struct slice text, struct user *user, struct error *error);
 
-/* True if the issuer @name still has the settings and the key (@voucher) that accepted a token. */
+/* True if the issuer @name still has the settings and the key that accepted a token earlier.
+ * @voucher holds their hashes. */
 bool user_tokens_is_vouched(struct user_tokens *tokens, struct view *view, struct slice name,
                             struct request_voucher voucher);
 
