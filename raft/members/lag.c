@@ -2,8 +2,8 @@
 
 #include "base/core/check.h"
 
-/* Adjacent marks are merged if they span at most 1/RESOLUTION of their age. Their number then
- * grows with the logarithm of the uptime, and stays below LAG_MARKS for a thousand years. */
+/* thin_out() merges adjacent marks whose time span is at most 1/RESOLUTION of their age. The number
+ * of marks then grows logarithmically with uptime, and stays below LAG_MARKS for 1000 years. */
 #define RESOLUTION 64u
 
 static void thin_out(struct lag_history *history, uint64_t now_ms)
@@ -60,9 +60,9 @@ void lag_judge(struct lag_readiness *readiness, uint64_t lag_ms, uint64_t silent
                uint64_t now_ms)
 {
     if (silent_ms >= LAG_UNREADY_MS) {
-        /* Lag is measured from when this node learns of an entry, so missed entries will look
-         * fresh. Allow one LAG_CURRENT_MS to learn of them, and another for them to count as
-         * lag. */
+        /* Stay unready for a while after the leader is heard again, because lag is measured from
+         * when this node learns of an entry, so missed entries show no lag at first. Allow one
+         * LAG_CURRENT_MS to learn of them, and another for their lag to reach that threshold. */
         readiness->unknown_until_ms = now_ms + 2 * (uint64_t)LAG_CURRENT_MS;
     }
     if (lag_ms >= LAG_UNREADY_MS || now_ms < readiness->unknown_until_ms) {

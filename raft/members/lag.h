@@ -8,8 +8,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define LAG_CURRENT_MS 1000u  /* A member with less lag is current. */
-#define LAG_UNREADY_MS 5000u  /* At this lag, a standby is unready until it is current again. */
+#define LAG_CURRENT_MS 1000u  /* A member with less lag counts as caught up. */
+#define LAG_UNREADY_MS 5000u  /* At this lag, a standby is unready until it has caught up. */
 #define LAG_WARNING_MS 10000u /* At this lag, a member causes a warning. */
 
 #define LAG_MARKS 4096u

@@ -3,7 +3,7 @@
 void level_age_see(struct level_age *age, unsigned level, uint64_t now_ms)
 {
     if (level == 0 || level == age->level) {
-        return; /* An absent member is assumed to support the same level as before. */
+        return; /* If @level is unknown (0), assume that it has not changed. */
     }
     age->is_from_start = age->is_new_cluster && age->level == 0;
     age->level = level;

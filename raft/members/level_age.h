@@ -1,7 +1,7 @@
 /* Tracks how long all members have supported a feature level, for --feature-delay. Pure functions.
  *
- * Every node tracks this, not only the leader, so an election does not restart the delay. A node's
- * restart does, because the node cannot know which versions the others ran before. */
+ * Every node tracks this, not only the leader, so an election does not restart the delay. A node
+ * that restarts begins the delay again, because it cannot know which versions the others ran. */
 #ifndef HOLDFAST_RAFT_LEVEL_AGE_H
 #define HOLDFAST_RAFT_LEVEL_AGE_H
 

@@ -4,9 +4,10 @@
 
 #include "raft/members/membership.h"
 
-/* Default silence after which a member is lost; long enough for a process or machine to restart. */
+/* By default, a member that is silent for this long counts as lost. This is long enough for a
+ * process or machine to restart. */
 #define LOST_MS 30000u
-/* How long a new leader waits to hear from live members; it may have been partitioned itself. */
+/* A new leader considers no member lost for this long, because it may have been cut off itself. */
 #define LED_MS 5000u
 
 /* True if @member is permanent, and is waiting to be removed or promoted to voter. */

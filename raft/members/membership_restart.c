@@ -1,8 +1,8 @@
 /* Decides which member may restart, so that automated restarts and upgrades run one at a time.
  *
- * A member holds the turn while it is marked as drained; its restart clears the mark. The leader
- * decides from the member table, while none of its other proposals for that table is pending; a new
- * leader first executes those of earlier leaders. So two members never hold the turn at once. */
+ * The leader permits a restart by marking the member as drained in the member table; the restart
+ * clears the mark. The leader decides only while none of its changes to that table is pending, and
+ * after it has executed those of earlier leaders. So two members never have permission at once. */
 #include <inttypes.h>
 #include <stdio.h>
 

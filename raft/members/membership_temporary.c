@@ -5,7 +5,8 @@
 
 #include "raft/members/membership.h"
 
-/* How long a new leader waits to hear from live members; it may have been partitioned itself. */
+/* A new leader waits this long (or the silence limit, if shorter) before it treats a silent member
+ * as gone, because the leader may have been cut off itself. */
 #define LED_MS 30000U
 
 bool membership_is_temporary(const struct membership_table *table, uint64_t id)
@@ -54,7 +55,8 @@ static bool clashes(const struct membership_row *row, const struct member_change
            strcmp(row->api_address, change->api_address) == 0;
 }
 
-/* True if the table is full. A node that replaces a lost member reuses that member's slot. */
+/* True if the table has no room for the new node. A node that replaces a member with the same name
+ * reuses that member's slot. */
 static bool lacks_place(const struct membership_table *table, const struct member_change *change)
 {
     return table->n_rows >= LIMIT_MEMBERS && membership_find_name(table, change->name) == NULL;
@@ -74,7 +76,7 @@ uint64_t membership_find_displaced(const struct membership_table *table,
             continue;
         }
         if (strcmp(row->peer_address, change->peer_address) == 0) {
-            return row->id; /* The new node has answered at this member's address. */
+            return row->id; /* This member is gone: the new node has answered at its address. */
         }
         if (member == NULL || !membership_is_gone(table, member)) {
             continue;

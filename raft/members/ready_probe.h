@@ -7,9 +7,9 @@
 
 struct ready_probe {
     struct address node;
-    const char *authority;  /* Path of an authority.pem to trust too; it may be missing. */
-    const char *cluster_id; /* The cluster to compare with, or NULL. */
-    uint64_t member_id;     /* Only used with @cluster_id; 0 if unknown. */
+    const char *authority;  /* Path of an authority.pem to trust as well; need not exist. */
+    const char *cluster_id; /* The cluster that the node should belong to, or NULL. */
+    uint64_t member_id;     /* The caller's member id in @cluster_id; 0 if unknown. */
     unsigned timeout_ms;
     /* Results, set by ready_probe_run(). */
     bool is_same_cluster; /* The node belongs to @cluster_id, and has not removed @member_id. */

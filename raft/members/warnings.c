@@ -11,7 +11,7 @@
 #include "raft/members/writers.h"
 #include "raft/model/member_name.h"
 
-/* Warn only about outages this long, so that an ordinary restart or election causes no warning. */
+/* Minimum outage that causes a warning, so that an ordinary restart or election causes none. */
 #define PATIENCE_MS 5000u
 #define MIB         (1u << 20)
 
@@ -42,7 +42,7 @@ static const char *name_of(const struct node_member *member, char text[MEMBER_NA
     return member->name[0] != '\0' ? member->name : member_name(member->id, text);
 }
 
-/* Time since the member's last contact, capped at how long this node has been watching it. */
+/* Time since the member's last contact, but at most the time since this node learned of it. */
 static uint64_t silent_ms(const struct node_member *member)
 {
     return member->last_contact_ms < member->watched_ms ? member->last_contact_ms
@@ -139,7 +139,8 @@ static void look_at_silence(struct search *search, const struct node_member *mem
     }
 }
 
-/* The disk alarm only clears at 25% above --free-disk-floor; see agreement_watch.c. */
+/* Warn of a member's low disk space. The alarm stays on until the free space is 25% above
+ * --free-disk-floor (agreement_watch.c), so the message may name that higher threshold. */
 static void look_at_disk(struct search *search, const struct node_member *member)
 {
     uint64_t floor = search->status->free_disk_floor_bytes;
@@ -163,9 +164,10 @@ static void look_at_disk(struct search *search, const struct node_member *member
 static void look_at_member(struct search *search, const struct node_member *member)
 {
     if (member->is_leaving || (member->is_temporary && is_silent(search->status, member))) {
-        return; /* The member is about to be removed. */
+        return; /* No warning: the member is about to be removed. */
     }
-    if (member->trouble.has_diverged) { /* Check this before silence: a restart would not help. */
+    /* Check divergence first: the warning for silence advises a restart, which would not help. */
+    if (member->trouble.has_diverged) {
         add(search, WARNING_DIVERGED, member->id,
             "%s has another history, and may have the only copy of acknowledged writes. Save its "
             "directory, then replace it, or recover it instead of this cluster (holdfast recover)",
@@ -402,7 +404,8 @@ static void look_at_schedules(struct search *search)
     }
 }
 
-/* This node is checked separately, because a new member is not in its own member list yet. */
+/* True if member @id needs the state. Another member counts only if it is in contact, and no
+ * transfer to it is running. This node is checked separately: if new, it is not listed yet. */
 static bool is_waiting_for_state(const struct node_status *status, uint64_t id)
 {
     if (id == status->id) {
@@ -468,7 +471,7 @@ static const char *describe_repair(const struct node_status *status,
            "exists, which it removes after a day";
 }
 
-/* @member is NULL while this node does not know its role. */
+/* Warn of a member's doubt or disk damage. @member is NULL for this node if it is not listed. */
 static void look_at_trouble(struct search *search, const struct node_member *member,
                             const struct member_trouble *trouble)
 {
@@ -530,7 +533,7 @@ static void look_at_initial_cluster(struct search *search)
 
 #define SPAN_BYTES 32
 
-/* Format the absolute value of @ms, rounded, in the largest unit that gives at least 2. */
+/* Format the absolute value of @ms, rounded, in the largest unit of which it contains two. */
 static const char *span_of(int64_t ms, char text[SPAN_BYTES])
 {
     static const struct {
@@ -595,7 +598,9 @@ static void look_at_clocks(struct search *search)
         n_ahead += is_voter && status->members[i].clock_offset_ms > NODE_CLOCK_OFFSET_WARNING_MS;
     }
     if (n_ahead > n_voters / 2) {
-        return; /* Transient after a suspend: the majority clock catches up within two seconds. */
+        /* Do not warn if most voters' clocks are ahead of the majority clock. That happens after a
+         * suspend, and the majority clock catches up within two seconds. */
+        return;
     }
     for (unsigned i = 0; i < status->n_members; i++) {
         const struct node_member *member = &status->members[i];

@@ -13,7 +13,7 @@ enum warning_kind {
     WARNING_SILENT,        /* A member has stopped sending messages to this node. */
     WARNING_UNREACHED,     /* A member sends messages, but this node cannot connect to it. */
     WARNING_DISK,          /* A member is short of disk space. */
-    WARNING_PLAIN,         /* The connection to a member is unencrypted, despite an authority. */
+    WARNING_PLAIN,         /* A peer connection is unencrypted, although this node has keys. */
     WARNING_OPEN,          /* Other machines have full access to the API without a token. */
     WARNING_FALLS_BEHIND,  /* A member catches up more slowly than clients write. */
     WARNING_ARCHIVES,      /* Members have different shared repositories. */
@@ -22,14 +22,14 @@ enum warning_kind {
     WARNING_TRANSFER,      /* The state cannot be sent to a member that needs it. */
     WARNING_LAGS,          /* A member responds, but its log is far behind. */
     WARNING_COPY,          /* A second process has run with a member's id. */
-    WARNING_DOUBT,         /* A member may have lost entries, and does not vote. */
+    WARNING_DOUBT,         /* A member may have lost entries, so its voting is restricted. */
     WARNING_DAMAGE,        /* A member found damage; repair is pending, running or done. */
     WARNING_DIVERGED,      /* A member has committed a conflicting history. */
     WARNING_CLOCK,         /* A member's clock differs from the majority clock. */
     WARNING_TIME_HELD,     /* A jump of cluster time awaits the operator's confirmation. */
     WARNING_TIME_OFFSET,   /* Cluster time differs from the majority clock. */
     WARNING_FORMS_ALONE,   /* With an empty disk, this node would form a second cluster. */
-    WARNING_ZONE,          /* Losing one zone would lose the majority; a role swap fixes that. */
+    WARNING_ZONE,          /* One zone's failure would stop the cluster; new roles can fix it. */
     WARNING_KINDS
 };
 

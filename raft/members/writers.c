@@ -34,7 +34,8 @@ static bool is_heard(const struct node_member *member)
     return member->last_contact_ms < HEARD_MS;
 }
 
-/* Avoid a lagging writer: the archive would miss the same entries, without reporting any lag. */
+/* True if @member lags too much to be a preferred writer. Its archive would lack the same entries
+ * as the member, but report no lag. */
 static bool is_far_behind(const struct node_status *status, const struct node_member *member)
 {
     return status->feature_level >= FEATURE_LEVEL_CURRENT_WRITERS &&
@@ -68,8 +69,9 @@ static bool is_preferred(const struct node_status *status, const struct node_mem
     return member->id < other->id;
 }
 
-/* The preferred writer, regardless of which targets it has. A node whose version predates feature
- * level 3 reports no targets, and writes only if it is the member that this function selects. */
+/* The preferred writer among all members, whichever repositories and mirrors they have configured.
+ * Needed for versions before feature level 3, which do not report that configuration, and write
+ * only if they are selected here. */
 static const struct node_member *first_of_all(const struct node_status *status)
 {
     const struct node_member *first = NULL;
@@ -125,10 +127,11 @@ const struct node_member *writers_current(const struct node_status *status, uint
     return chosen;
 }
 
-/* --- Lag --- */
+/* --- Lag of the shared repositories and the mirror --- */
 
-/* Set *@lag_ms from the report with the furthest position, because members that do not write to
- * a target check it only occasionally. Returns false if no member with the target is in contact. */
+/* Set *@lag_ms to the lag of the repository or mirror @id. Use the report with the highest
+ * position, because members that do not write to it check it only occasionally. Returns false if
+ * no member that has it configured is in contact. */
 static bool find_reported_lag(const struct node_status *status, uint64_t id, uint64_t *lag_ms)
 {
     const struct shared_target *best = NULL;
@@ -148,8 +151,8 @@ static bool find_reported_lag(const struct node_status *status, uint64_t id, uin
     return best != NULL;
 }
 
-/* Estimate the lag of a target whose members are all silent, assuming that nothing has been
- * written to it since the last contact with one of them. */
+/* Estimate the lag of the repository or mirror @id when all members that have it configured are
+ * silent. Assumes that nothing has been written to it since the last contact with one of them. */
 static uint64_t abandoned_lag_ms(const struct node_status *status, uint64_t id)
 {
     const struct node_member *last = NULL;
@@ -194,7 +197,7 @@ uint64_t writers_lag_ms(const struct node_status *status, enum target_kind kind)
     return largest_ms;
 }
 
-/* --- Settings that differ --- */
+/* --- Members with different --archive or --mirror settings --- */
 
 bool writers_lacks_target(const struct node_status *status, const struct node_member *member,
                           enum target_kind kind)
