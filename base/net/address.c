@@ -13,7 +13,7 @@
 #define PORT_BYTES 6
 #define NAME_BYTES "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_."
 
-/* --- Parsing: each step returns an error message, or NULL on success --- */
+/* --- Parsing: the helpers that return a string return an error message, or NULL on success --- */
 
 static bool starts_with_word(struct slice text, const char *word)
 {
@@ -59,7 +59,7 @@ static const char *copy_host(struct slice host, struct address *address)
     memcpy(address->host, host.data, host.size);
     address->host[host.size] = '\0';
     if (is_ipv6) {
-        /* libuv accepts any bytes as the zone after "%". */
+        /* Also check for NULs and invalid UTF-8: libuv accepts any bytes in the zone after "%". */
         return strlen(address->host) == host.size && utf8_is_valid(host) &&
                        uv_ip6_addr(address->host, 0, &ignored) == 0
                    ? NULL
@@ -320,7 +320,7 @@ bool address_is_any(const struct address *address)
     struct sockaddr_in6 ipv6;
     struct in_addr ipv4;
 
-    if (inet_aton(address->host, &ipv4) != 0) { /* Also accepts "0". */
+    if (inet_aton(address->host, &ipv4) != 0) { /* Unlike inet_pton(), accepts "0". */
         return ipv4.s_addr == htonl(INADDR_ANY);
     }
     return uv_ip6_addr(address->host, 0, &ipv6) == 0 && IN6_IS_ADDR_UNSPECIFIED(&ipv6.sin6_addr);

@@ -117,8 +117,8 @@ static void add_names(X509 *certificate, const char *const *names, unsigned n)
     ERR_clear_error(); /* Parsing a host name as an IP address may have queued errors. */
 }
 
-/* A certificate created with other tools may lack a subject key identifier. OpenSSL also treats
- * an identifier of up to two bytes as missing. */
+/* True if @certificate has a subject key identifier, which one created with other tools may
+ * lack. An identifier of up to two bytes does not count, because OpenSSL treats it as missing. */
 static bool has_key_id(X509 *certificate)
 {
     const ASN1_OCTET_STRING *id = X509_get0_subject_key_id(certificate);
@@ -261,7 +261,7 @@ void authority_release(struct authority *authority)
 
 /* --- Reading and writing authority.pem --- */
 
-/* Parsing does not check that the private scalar is in range and matches the public point. */
+/* True if the private scalar is in range and matches the public point. Parsing checks neither. */
 static bool is_intact(EVP_PKEY *key)
 {
     EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL);

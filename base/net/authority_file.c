@@ -275,7 +275,7 @@ enum status authority_file_store(const char *path, const struct authority *autho
     if (status == STATUS_OK) {
         status = files_sync_parent(path, error);
     } else {
-        (void)unlink(beside); /* The file may not exist. */
+        (void)unlink(beside); /* Best effort: the temporary file may not exist. */
     }
     free(beside);
     return status;

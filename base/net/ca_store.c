@@ -65,7 +65,7 @@ enum status ca_store_read_added(const char *store, struct buffer *cas, struct er
     }
     status = append_file(path, cas, error);
     if (status == STATUS_OK && store != NULL && strcmp(store, path) != 0) {
-        (void)append_file(store, cas, NULL); /* The host may have no store. */
+        (void)append_file(store, cas, NULL); /* Ignore errors: the host may have no CA file. */
     }
     return status;
 }

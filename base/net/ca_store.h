@@ -8,8 +8,8 @@
 #include "base/core/buffer.h"
 #include "base/core/error.h"
 
-/* Returns @built_in, a library's default path, unless that file is missing and the host has a store
- * elsewhere. */
+/* Returns the path of the host's CA file. That is @built_in, a library's default path, unless
+ * this file is missing and one exists at another distribution's path. */
 const char *ca_store_find(const char *built_in);
 
 /* Like ca_store_find(), for OpenSSL's default path. SSL_CERT_FILE overrides the result. */

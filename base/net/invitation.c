@@ -1,8 +1,8 @@
-/* An invitation's text is INVITATION_PREFIX followed by these fields in hexadecimal: u8 1, u64
- * expiry time, 8-byte key id, secret, node name, and the first 4 bytes of their SHA-256.
+/* An invitation's text is INVITATION_PREFIX followed by these fields in hexadecimal: u8 version
+ * (1), u64 expiry time, 8-byte key id, secret, node name, and the first 4 bytes of their SHA-256.
  *
- * A proof is "EXPIRY-KEY-HMAC". The HMAC covers the node's name and address, keyed with the
- * secret. */
+ * The proof in a join request is "EXPIRY-KEY-HMAC". The HMAC covers the node's name and address,
+ * and its key is the invitation's secret. */
 #include "base/net/invitation.h"
 
 #include <inttypes.h>
@@ -30,7 +30,7 @@ _Static_assert(sizeof IDENTITY + AUTHORITY_ID_BYTES + 1 + 20 + 1 + LIMIT_NAME_BY
                    TLS_IDENTITY_BYTES + 1,
                "it fits");
 
-/* --- The secret --- */
+/* --- Deriving an invitation's secret --- */
 
 void invitation_identify(const struct invitation *invitation, char identity[TLS_IDENTITY_BYTES + 1])
 {
@@ -236,7 +236,7 @@ enum status invitation_read(const char *text, const char *name, uint64_t now_s,
     return STATUS_OK;
 }
 
-/* --- The proof --- */
+/* --- Proving possession of an invitation --- */
 
 static void seal(const struct invitation *invitation, const char *peer_address,
                  uint8_t hmac[HMAC_BYTES])

@@ -91,7 +91,8 @@ static const char *copy_block(struct slice *text, struct buffer *clean)
     return NULL;
 }
 
-/* Returns the text that precedes a BEGIN on its line, not counting an earlier block. */
+/* @before is the text between the previous block and a BEGIN marker. Returns the part that is on
+ * the marker's line, without leading white space. */
 static struct slice find_lead(struct slice before)
 {
     size_t start = before.size;

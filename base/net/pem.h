@@ -1,8 +1,8 @@
 /* Tolerant parsing of PEM (RFC 7468). Thread-safe; only pem_read_trusted() does I/O.
  *
  * OpenSSL reads a block only if its BEGIN and END each have a line of their own. It skips anything
- * else without an error, so a chain would silently lose certificates. All PEM goes through
- * pem_clean() first. */
+ * else without an error, so a chain would silently lose certificates. To prevent that, pass PEM
+ * text through pem_clean() before OpenSSL reads it. */
 #ifndef HOLDFAST_BASE_PEM_H
 #define HOLDFAST_BASE_PEM_H
 

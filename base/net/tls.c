@@ -93,7 +93,7 @@ static int on_use_secret(SSL *ssl, const EVP_MD *hash, const unsigned char **ide
 {
     const struct tls *tls = SSL_get_app_data(ssl);
 
-    (void)hash; /* Only one cipher suite is enabled. */
+    (void)hash; /* Needs no check, because only one cipher suite is enabled. */
     *identity = (const unsigned char *)tls->identity;
     *size = strlen(tls->identity);
     *session = session_of(ssl, tls->secret);
@@ -167,13 +167,14 @@ static SSL_CTX *new_context(const SSL_METHOD *of, int version)
     return context;
 }
 
-/* Enable one cipher suite only: OpenSSL silently ignores a pre-shared key if the suite's hash
- * differs. */
+/* Enable only one cipher suite, because OpenSSL silently ignores a pre-shared key whose hash
+ * algorithm differs from that of the negotiated suite. */
 static SSL_CTX *new_node_context(const SSL_METHOD *of)
 {
     SSL_CTX *context = new_context(of, TLS1_3_VERSION);
 
-    (void)SSL_CTX_clear_mode(context, SSL_MODE_RELEASE_BUFFERS); /* Few peers: keep the buffers. */
+    /* A node has few peers, so their connections keep OpenSSL's buffers between records. */
+    (void)SSL_CTX_clear_mode(context, SSL_MODE_RELEASE_BUFFERS);
     CHECK(SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256") == 1);
     return context;
 }
@@ -283,8 +284,8 @@ enum status tls_trust_open(const char *ca_file, struct tls_trust **trust, struct
         status = trust_file(context, ca_file, error);
     } else {
         CHECK(SSL_CTX_set_default_verify_dir(context) == 1); /* Fails only if out of memory. */
-        /* Ignore a missing CA file: the host may have only the directory. If it has neither,
-         * each handshake reports the cause. */
+        /* Ignore a missing CA file: the host may have only a CA directory. If it has neither,
+         * each handshake fails and reports the cause. */
         (void)SSL_CTX_load_verify_file(context, ca_store_for_openssl());
     }
     ERR_clear_error();
@@ -387,7 +388,9 @@ static enum status take_received(struct tls *tls, struct buffer *plain, struct e
         }
         tls->is_ready = true;
     }
-    while (tls->received.size > 0) { /* OpenSSL buffers at most one incomplete record. */
+    /* No further read is needed once the input is consumed: OpenSSL then holds at most an
+     * incomplete record. */
+    while (tls->received.size > 0) {
         size_t got;
 
         result = SSL_read_ex(tls->ssl, buffer_reserve(plain, READ_BYTES), READ_BYTES, &got);
@@ -408,7 +411,7 @@ enum status tls_take(struct tls *tls, struct slice received, struct buffer *plai
     tls->received = received;
     tls->wire = wire;
     status = take_received(tls, plain, error);
-    /* @received is only borrowed, and a later SSL_write_ex() might try to read from it. */
+    /* Drop the borrowed @received, because a later SSL_write_ex() might try to read from it. */
     tls->received = slice_of(NULL, 0);
     return status;
 }
@@ -440,8 +443,8 @@ enum status tls_seal(struct tls *tls, struct slice plain, struct buffer *wire, s
         return STATUS_OK;
     }
     tls->is_broken = true;
-    /* OpenSSL refuses to write while a received handshake message (a KeyUpdate, say) is
-     * incomplete. */
+    /* The peer can cause this failure: OpenSSL refuses to write while it has received only part
+     * of a handshake message, such as a KeyUpdate. */
     return error_set(error, STATUS_CORRUPT, "could not write to the TLS connection (%s)",
                      SSL_want_read(tls->ssl) ? "the remote side sent an incomplete TLS message"
                                              : last_reason());
