@@ -6,7 +6,7 @@
 #include "base/core/check.h"
 #include "base/core/memory.h"
 
-/* Not-ready causes during which the node replays old entries, whose tasks must not be counted. */
+/* With these not-ready causes, the node is replaying old entries, so it counts no tasks. */
 #define CATCHING_UP                                                                                \
     (NODE_CAUSE_FORMING | NODE_CAUSE_JOINING | NODE_CAUSE_BEHIND | NODE_CAUSE_NEEDS_STATE)
 
@@ -156,6 +156,6 @@ void activity_report(struct activity *activity, const struct survey_question *qu
         report_list(activity, ACTIVITY_AUDITED, report);
         break;
     default:
-        break; /* A topic from a newer version. The requesting node lists this one as missing. */
+        break; /* A topic from a newer version: the requester will list this node as missing. */
     }
 }

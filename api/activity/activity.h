@@ -14,13 +14,15 @@
 
 #define ACTIVITY_RECORDS 256U /* The number of records that each list keeps. */
 
-/* The first byte of a report of records. It distinguishes an empty list from a missing report. */
+/* The first byte of a report of slow or audited requests, so that an empty list differs from a
+ * missing report. */
 #define ACTIVITY_RECORDS_VERSION 1U
 
 /* Part of the wire protocol: never change or reuse a number. */
 enum activity_topic { TOPIC_RATES = 1, TOPIC_SLOW = 2, TOPIC_AUDIT = 3 };
 
-/* Any client can cause 401s and 403s. Their own list keeps them from evicting audit records. */
+/* 401s and 403s have their own list, ACTIVITY_REFUSED: any client can cause them, and they must
+ * not evict other audit records. */
 enum activity_list { ACTIVITY_SLOW, ACTIVITY_AUDITED, ACTIVITY_REFUSED, ACTIVITY_LISTS };
 
 /* Request counts of one api thread since startup. Only that thread writes them. */

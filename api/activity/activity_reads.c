@@ -25,7 +25,7 @@ struct listed {
     size_t position; /* Index across all reports; breaks ties when sorting by time. */
 };
 
-/* Append @value as a JSON string, or null if empty. Invalid UTF-8 from a path is replaced. */
+/* Append @lead, then @value as a JSON string, or null if empty. Invalid UTF-8 is replaced. */
 static void render_text(struct buffer *text, const char *lead, struct slice value)
 {
     buffer_append_string(text, lead);
@@ -76,7 +76,7 @@ static void render_rates(struct buffer *text, struct collection *collection)
     free(sum);
 }
 
-/* --- Requests --- */
+/* --- Slow and audited requests --- */
 
 /* Append the records of @member to @list. If the report is invalid, returns false and leaves
  * *@n_listed unchanged. */

@@ -48,7 +48,7 @@ struct rate_history {
     struct rate_step steps[RATE_STEPS + 1];
 };
 
-/* Consecutive complete steps, summed over all nodes. */
+/* The counts of all nodes combined, for a range of completed 10 s steps. */
 struct rate_sum {
     unsigned first; /* Index of the first step to show: the earlier ones predate all reports. */
     unsigned n_steps;
@@ -69,8 +69,8 @@ void rate_step_encode(const struct rate_step *step, struct buffer *buffer);
 /* Decode the first step in *@bytes and advance past it. Returns false if there is no valid step. */
 bool rate_step_next(struct slice *bytes, struct rate_step *step);
 
-/* Initialize @sum to cover the @limit (at most RATE_STEPS) steps before the current one, which
- * is the last step in this node's report @own. */
+/* Initialize @sum for the last @limit completed steps; @limit is at most RATE_STEPS. @own is
+ * this node's report, whose last step is taken as the one in progress. */
 void rate_sum_init(struct rate_sum *sum, struct slice own, unsigned limit);
 
 /* Add one node's report to @sum. Returns false and adds nothing if it is empty or invalid. */

@@ -90,8 +90,8 @@ static uint64_t clamp(uint64_t value, uint64_t low, uint64_t high)
     return value > low ? value : low;
 }
 
-/* Split the node's @served_ms into waiting for the leader, waiting for the commit, and
- * execution, which is the remainder. */
+/* Split @served_ms, the time that the node took to respond, into waiting for the leader, waiting
+ * for the commit, and execution, which is the remainder. */
 static void divide_time(const struct recorder *recorder, const struct request_waits *waits,
                         uint64_t served_ms, uint64_t waits_ms[RECORD_WAITS])
 {
@@ -196,7 +196,7 @@ static bool is_counted(const struct request *request)
            request->method != METHOD_OPTIONS;
 }
 
-/* Some POST requests count as reads, such as a read-only transaction. */
+/* True for GET and HEAD, and for any request that needs only the right to read. */
 static bool is_read(const struct request *request)
 {
     return request->method == METHOD_GET || request->method == METHOD_HEAD ||

@@ -1,7 +1,7 @@
 /* Records each response of one api thread: assigns the request id, updates the counters, and logs
  * and stores slow or audited requests (activity.h).
  *
- * Records never contain an end user's id: a JWT is identified by its issuer's name. */
+ * Records omit the caller's user id: a JWT is identified by its issuer's name. */
 #ifndef HOLDFAST_API_RECORDER_H
 #define HOLDFAST_API_RECORDER_H
 
@@ -12,7 +12,8 @@
 
 #define RECORDER_SLOW_MS 500U
 
-/* Smaller responses fit into the kernel's socket buffer, so they never wait for the client. */
+/* Above this body size, a request's duration includes the time to send the response. Smaller
+ * responses fit into the kernel's socket buffer, so they do not wait for the client. */
 #define RECORDER_LARGE_BYTES (64U << 10)
 
 struct recorder {
@@ -45,13 +46,14 @@ void recorder_answered(struct recorder *recorder, const struct request *request,
                        const struct response *response, uint64_t now_ns,
                        struct unsent_record *unsent);
 
-/* Complete @unsent. Call when a connection has sent all its responses, or has closed. */
+/* Add the sending time to the record in @unsent, if any, and store the record if it is slow.
+ * Call when a connection has sent all its responses, or has closed. */
 void recorder_sent(struct recorder *recorder, struct unsent_record *unsent, uint64_t now_ms);
 
 /* Log how many slow requests the log's rate limit has suppressed. Call periodically. */
 void recorder_log_omitted(struct recorder *recorder);
 
-/* Log and store @request if it is audited. Defined in recorder_audit.c. */
+/* If @request is audited, store its record. Also logs deletions and bulk task actions. */
 void recorder_audit(struct recorder *recorder, const struct request *request,
                     const struct response *response);
 /* Return a record with the common fields filled in. Its strings point into @request. */

@@ -142,7 +142,7 @@ static void keep_administration(struct recorder *recorder, const struct request 
 void recorder_audit(struct recorder *recorder, const struct request *request,
                     const struct response *response)
 {
-    /* After a 504, the request may have been executed. */
+    /* Count a 504 as having had an effect, because the request may have been executed. */
     bool had_effect = (response->status < 300 && !request->is_replayed) || response->status == 504;
     const struct task_action *action = had_effect ? find_task_action(request) : NULL;
 
