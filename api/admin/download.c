@@ -54,7 +54,7 @@ struct download {
     bool has_reader;
 };
 
-static atomic_uint n_downloads; /* Counted across all API threads, since they share the memory. */
+static atomic_uint n_downloads; /* Running downloads of all API threads, for LIMIT_DOWNLOADS. */
 
 static void lock(struct download *download)
 {

@@ -26,7 +26,8 @@ struct download_response {
 void download_response_open(struct download_response *download, const struct request *request);
 void download_response_close(struct download_response *download);
 
-/* Choose the status and range by evaluating those headers for the file @label. Any thread. */
+/* Choose the status and range by evaluating the copied headers against @label, the file's ETag
+ * and size. Any thread. */
 void download_response_choose(struct download_response *download, const struct image_label *label);
 
 /* Respond with the chosen status. Takes ownership of @body, which is NULL if the range is empty. */

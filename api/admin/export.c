@@ -1,12 +1,13 @@
-/* GET /v1/namespaces/{ns}/export: one namespace as JSON Lines. As for a snapshot (snapshot.c),
- * the data is first written to a file, but by a separate exports thread. */
+/* GET /v1/namespaces/{ns}/export: one namespace as JSON Lines. Like a snapshot (snapshot.c), an
+ * export is first written to a file, and then downloaded. The "exports" thread writes that file. */
 #include "api/admin/handlers.h"
 #include "api/admin/images.h"
 #include "api/input/consistency.h"
 #include "api/render/page.h"
 #include "api/thread/context.h"
 
-/* Parse the parameters into the export's name, @source. If invalid, responds and returns false. */
+/* Set @source to the name that identifies the requested export: its namespace and compression.
+ * If a parameter is invalid, responds and returns false. */
 static bool read_source(struct request *request, char source[IMAGE_SOURCE_BYTES])
 {
     static const char *const names[] = {"compression", "consistency", "min_revision", NULL};

@@ -13,8 +13,8 @@
 #include "storage/schema/feature.h"
 #include "storage/state/import_progress.h"
 
-/* Room that a command needs besides a stored idempotent response: for the namespace, the import
- * id and the batch number. */
+/* An imported idempotency response must be this much smaller than LIMIT_COMMAND_BYTES, to leave
+ * room in the command for the namespace, the import id and the batch number. */
 #define ENVELOPE_BYTES 1024u
 
 static const char *const no_parameters[] = {NULL};
@@ -48,7 +48,8 @@ static void copy_header(struct input *input, const struct export_header *header,
     memcpy(begin->quotas, header->quotas, sizeof begin->quotas);
 }
 
-/* Reject the header line. Its field "namespace.name" becomes the pointer /header/namespace/name. */
+/* Reject the export's header line. The error names the invalid field by its JSON pointer, such
+ * as /header/namespace/name for "namespace.name". */
 static enum status refuse_header(struct input *input, const struct export_refusal *refusal)
 {
     char pointer[sizeof refusal->field + 16];

@@ -74,8 +74,8 @@ static enum status take_audience(const struct place *place, struct text_field *f
                                        LIMIT_ISSUER_AUDIENCES, LIMIT_ISSUER_TEXT_BYTES);
 }
 
-/* Treat an explicit "aud" or null as the default audience claim, so that the request also works
- * below FEATURE_LEVEL_AUDIENCES. */
+/* If audience_claim is null or the default, "aud", reset the field instead of setting it. Below
+ * FEATURE_LEVEL_AUDIENCES, omit the field, so that the request also works there. */
 static void omit_default_claim(const struct place *place, struct text_field *claim)
 {
     if (claim->kind == FIELD_NULL || slice_equals_string(claim->value, ISSUER_AUDIENCE)) {
@@ -140,8 +140,8 @@ static const struct words_rule origins_rule = {
     .most_bytes = LIMIT_ORIGINS_BYTES,
 };
 
-/* True if the field @name must be parsed. PATCH leaves absent fields unchanged. For a field with
- * a default, null restores that default; this function then sets field->kind itself. */
+/* True if the caller must parse the field @name. False if the field is absent in a PATCH. If
+ * @has_default, also false for an absent or null field; field->kind then records which it was. */
 static bool is_given(const struct place *place, enum fields_use use, const char *name,
                      bool has_default, struct text_field *field)
 {
