@@ -5,12 +5,13 @@ static void track_peak(struct disk_room *room, const struct disk_usage *usage)
     const struct disk_usage *last = &room->last;
 
     if (last->file_bytes == 0) {
-        room->peak_bytes = usage->file_bytes; /* Data may have been deleted before startup. */
+        /* First measurement: count all free pages, since data may have been deleted earlier. */
+        room->peak_bytes = usage->file_bytes;
     } else if (usage->used_bytes > last->used_bytes && usage->file_bytes > last->file_bytes) {
         room->grown_bytes += usage->file_bytes - last->file_bytes;
     }
-    /* Reset the peak when the state reaches it, or when the file keeps growing anyway: large values
-     * need consecutive pages, so the freed pages may be unusable. */
+    /* Reset peak_bytes when the state reaches it, or when the file keeps growing despite its freed
+     * pages. Those pages may be unusable, because large values need consecutive ones. */
     if (usage->used_bytes >= room->peak_bytes || room->grown_bytes > room->floor_bytes / 4) {
         room->peak_bytes = usage->used_bytes;
         room->grown_bytes = 0;

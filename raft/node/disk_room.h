@@ -21,7 +21,7 @@ struct disk_room {
     /* Private. */
     struct disk_usage last;
     uint64_t peak_bytes;  /* The size that the state can reach without growing the file. */
-    uint64_t grown_bytes; /* Growth of the file while the state was growing below peak_bytes. */
+    uint64_t grown_bytes; /* File growth that happened although the state was below peak_bytes. */
     bool has_room;
 };
 

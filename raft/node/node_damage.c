@@ -1,6 +1,6 @@
 /* Connects the node to raft/repair: writes the marker files, reports a finished repair, and updates
- * the files that are needed after disk damage. These hold the current members (in the identity
- * file), the doubt, and the "sightings": the highest log index seen on each other member. */
+ * the files that are needed after disk damage. These are the identity file (the current members),
+ * the file "doubt", and raft/seen (the highest log index seen on each other member). */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -14,7 +14,7 @@
 
 #define SAVE_MS 1000U /* Interval between writes of raft/seen. */
 /* How long to refuse snapshots after a read error. The pause is limited because the error may be
- * transient, and the receiving member may have no other donor. */
+ * transient, and this node may be the only one that can send the state. */
 #define READ_ERROR_PAUSE_MS 60000U
 
 /* --- Marker files --- */
@@ -38,7 +38,8 @@ static unsigned stored_level(struct node *node)
     return level;
 }
 
-/* Below feature level 6, a differing state is marked "damaged" instead of "diverged", because the
+/* Write the marker file that the exit reason @why calls for, and return the reason to report.
+ * Below feature level 6, a differing state is marked "damaged" instead of "diverged", because the
  * node can still be downgraded to release 0.5.0, which ignores "diverged". */
 enum node_exit node_mark_exit(struct node *node, enum node_exit why, const struct error *error)
 {
@@ -56,7 +57,7 @@ enum node_exit node_mark_exit(struct node *node, enum node_exit why, const struc
     }
     if (identity_write_mark(node->data_directory, name, error->text, part, &failure) != STATUS_OK) {
         log_error("node", "could not mark the data directory: %s", failure.text);
-        /* NODE_EXIT_DIFFERS restarts the node, which must not happen without the marker. */
+        /* Without the marker the node must not restart, so do not return NODE_EXIT_DIFFERS. */
         return why == NODE_EXIT_DIFFERS ? NODE_EXIT_DIVERGED : why;
     }
     return why;
@@ -69,7 +70,8 @@ static char *sightings_path(const struct node *node)
     return files_join(identity_raft_directory(node->directory), "/seen");
 }
 
-/* Failure is not fatal: this node then merely cannot detect that another member was rolled back. */
+/* Read raft/seen. A failure is only logged, although this node then cannot detect that another
+ * member was rolled back. */
 static void load_sightings(const struct node *node, struct sightings *sightings)
 {
     char *path = sightings_path(node);
@@ -108,7 +110,7 @@ static enum status save_sightings(struct node *node, struct error *error)
     return status;
 }
 
-/* --- Doubt --- */
+/* --- Doubt about lost log entries (raft/repair/doubt.h) --- */
 
 enum status node_load_notes(struct node *node, struct error *error)
 {
@@ -116,7 +118,7 @@ enum status node_load_notes(struct node *node, struct error *error)
     return identity_load_mark(node->data_directory, IDENTITY_DOUBT, &node->doubt_mark, error);
 }
 
-/* Reads the file "doubt" again, because opening the log may have created it. */
+/* Fill in @start. The file "doubt" is read again, because opening the log may have created it. */
 void node_load_condition(const struct node *node, struct condition_start *start)
 {
     start->level = identity_cluster_knows_damage(&node->remembered) ? node->remembered.level : 0;
@@ -215,7 +217,8 @@ static void forget_damage(void *data)
     atomic_store(&((struct node *)data)->has_forgotten_damage, true);
 }
 
-/* The images thread calls this at most once, because it writes no more snapshots afterwards. */
+/* Record damage that a snapshot has found, for a later repair. The images thread calls this at most
+ * once, because it writes no more snapshots afterwards. */
 void node_postpone_damage(void *data, const char *what)
 {
     struct node *node = data;
@@ -273,7 +276,8 @@ void node_watch_damage(struct node *node)
 
 /* --- The current members --- */
 
-/* Fill in @cluster from @status. Returns false if @status lacks this node or a member's name. */
+/* Fill in @cluster with the permanent members in @status. Returns false if this node is not among
+ * them, or if a member's name is not known yet. */
 static bool describe_cluster(const struct node_status *status, struct identity_cluster *cluster)
 {
     bool has_self = false;

@@ -98,8 +98,9 @@ static enum status compare_with_table(struct node *node, enum initial_cluster_fi
     return status;
 }
 
-/* A member does not need --initial-cluster. A list that differs from the current members is stale,
- * and causes a warning. A list that names none of them is for another cluster, and is an error. */
+/* Check --initial-cluster on a node that is already a member, and so no longer needs it. A list
+ * that differs from the current members causes a warning. A list that names none of them is meant
+ * for another cluster, and is an error. */
 enum status node_check_initial_cluster(struct node *node, struct error *error)
 {
     const struct identity *identity = &node->identity;

@@ -44,7 +44,7 @@ static bool on_offer(struct node *node, const struct frame *request, struct chan
     struct error error = {.text = ""};
 
     if (node->is_leaving) {
-        return false; /* A node that is shutting down would become a member that never runs. */
+        return false; /* Refuse while shutting down: the new member would never run. */
     }
     answer.join_answer.reason = joining_judge(own, node->options.joins && node->forming == NULL,
                                               offer, node_wall_ms(), &next, &error);
@@ -113,7 +113,8 @@ static void on_formed(void *data)
     forming_close(node->forming);
     node->forming = NULL;
     node->has_formed = true;
-    atomic_store(&node->owns_drain, true); /* No earlier process can have left a drain. */
+    /* The cluster is new, so no earlier process can have left a drain that must be ended. */
+    atomic_store(&node->owns_drain, true);
     if (node_take_part(node, &error) != STATUS_OK) {
         node_exit_with(node, node_exit_of(error.status), &error);
     }
@@ -147,7 +148,7 @@ bool node_on_bootstrap_hello(void *data, const struct frame_hello *hello)
         return true; /* Any peer may learn this node's identity; on_offer() validates offers. */
     }
 
-    /* If this node is not forming a cluster, the peer only needs the identity in the reply. */
+    /* If this node is not forming a cluster, accept: the peer only needs this node's identity. */
     return node->forming == NULL || forming_heard(node->forming, hello);
 }
 

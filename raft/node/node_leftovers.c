@@ -14,7 +14,8 @@
 #include "storage/archive/archiver/archive.h"
 #include "storage/archive/retention/unused.h"
 
-#define TURN_MS 2000U /* Update interval: warnings depend on cluster time and archivers. */
+/* Interval at which the last scan's result is checked against cluster time and the archivers. */
+#define TURN_MS 2000U
 #define LOOK_MS 3600000U
 /* Scan interval while a warning is active, so that it ends soon after the cause is fixed. */
 #define LOOK_WARNED_MS 60000U

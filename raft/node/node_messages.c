@@ -44,7 +44,8 @@ enum seam_route node_send_message(void *data, const struct raft_message *message
         }
     }
     if (brings_entries(message)) {
-        peers_flush(node->peers); /* Send now, before the local disk write (seam_io.c). */
+        /* Send now, so that the entries leave before the local disk write starts (seam_io.c). */
+        peers_flush(node->peers);
     }
     return SEAM_ROUTE_TAKEN;
 }

@@ -35,8 +35,8 @@ bool node_look_up(void *data, uint64_t id, char address[LIMIT_ADDRESS_BYTES + 1]
     return members_address(node->members, id, address);
 }
 
-/* Use suggested addresses only while there is no leader. With a leader, the member table is
- * current, whereas addresses from the settings may be years old. */
+/* Offer an alternative address for member @id, but only while there is no leader. With a leader,
+ * the member table is current, whereas addresses from the settings may be years old. */
 static bool on_suggest(void *data, uint64_t id, char address[LIMIT_ADDRESS_BYTES + 1])
 {
     const struct node *node = data;
@@ -227,8 +227,8 @@ enum status node_open_peers(struct node *node, struct error *error)
     return peers_open(&node->loop, &options, &node->peers, error);
 }
 
-/* Pass the Raft configuration to the member list only once it is committed. A removed member must
- * not be notified earlier, because the cluster may still need it until then. */
+/* Pass the Raft configuration to the member list only once it is committed. A member must not learn
+ * of its removal earlier, because the cluster may still need it until then. */
 static void update_configuration(struct node *node)
 {
     struct seam_configuration *configuration;

@@ -33,9 +33,10 @@ static uint64_t temporary_bytes(const struct node_storage *storage)
     return image_spools_disk_bytes(storage->spools) + image_spools_disk_bytes(storage->exports);
 }
 
-/* Count snapshot and export files as free space, so that they cause no backups or journal entries
- * to be deleted, except shortly before writes would be rejected. That cutoff is below the floor,
- * because one snapshot and one export together can use slightly more than half of the reserve. */
+/* Return the bytes of snapshot and export files that count as free space, so that these files cause
+ * no backups or journal entries to be deleted. Returns 0 shortly before writes would be rejected.
+ * That threshold is up to a quarter below --free-disk-floor, because one snapshot and one export
+ * together can leave slightly less than the floor free. */
 static uint64_t count_for_reserve(void *data, uint64_t free_bytes)
 {
     const struct node_storage *storage = data;
@@ -95,7 +96,8 @@ static enum status open_store(struct node_storage *storage, const struct store_o
     enum status status = store_open(options, &storage->store, error);
     bool was_scrubbed;
 
-    /* After a fault in a snapshot, skip the startup scrub: it would hit the same bad page. */
+    /* Skip the startup scrub if a snapshot failed in the previous process, because the scrub would
+     * read the same bad page. */
     return status == STATUS_OK && storage->options.settings->scrub_interval_s > 0 &&
                    storage->options.settings->snapshot_fault == SNAPSHOT_FAULT_NONE
                ? scrub_if_small(storage->store, &was_scrubbed, error)

@@ -27,7 +27,7 @@ struct node_storage_options {
     void (*on_done)(void *data, struct applied *work);
     void (*on_failure)(void *data, const struct error *error);
     /* Passed to the snapshot writer; see struct image_spools_options. */
-    void (*on_snapshot_damage)(void *data, const char *what); /* Named on_damage there. */
+    void (*on_snapshot_damage)(void *data, const char *what); /* image_spools_options.on_damage */
     bool (*is_urgent)(void *data);
     /* Passed to the archivers; see struct archiver_options. */
     bool (*identify)(void *data, char cluster_id[NAMES_CLUSTER_BYTES + 1], uint64_t *node_id);

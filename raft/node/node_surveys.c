@@ -1,4 +1,5 @@
-/* Connects surveys with the peers, and with the reporter that makes this node's reports. */
+/* Connects surveys, which collect a report from every member (raft/protocols/surveys.h), to the
+ * peer connections and to the callback that produces this node's report. */
 #include "raft/node/node_private.h"
 
 #include "storage/schema/feature.h"
@@ -10,7 +11,7 @@ static bool on_send(void *data, uint64_t peer, const struct frame *frame)
 {
     struct node *node = data;
 
-    /* Older versions close the connection when they receive this frame type. */
+    /* Do not query a peer whose version lacks surveys: it would close the connection. */
     if (frame->type == FRAME_SURVEY_ASK &&
         (node->agreement == NULL ||
          !agreement_peer_knows(node->agreement, peer, FEATURE_LEVEL_SURVEYS))) {

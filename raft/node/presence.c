@@ -51,8 +51,8 @@ struct presence *presence_open(const char *const paths[])
     return opened;
 }
 
-/* Check both the path and the link count. The path alone misses a replaced file, and the link
- * count alone misses a deleted file that NFS has only renamed. An I/O error is not a deletion. */
+/* True if the file was deleted or replaced; an I/O error does not count. Both checks are needed:
+ * the path misses a replaced file, and the link count misses a file that NFS renamed on unlink. */
 static bool is_gone(const struct watched *file)
 {
     return (access(file->path, F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR)) ||

@@ -1,4 +1,4 @@
-/* The file raft/terms, which persists the table of raft/seam/terms.h across restarts.
+/* The file raft/terms, which persists the terms of old log entries (raft/seam/terms.h).
  *
  * The file is written only when the table gets a new term. That is enough, because startup extends
  * the last term's range to the log checkpoint. The file is discarded together with the log. */
@@ -15,7 +15,7 @@ struct terms_file;
 struct terms_file *terms_file_open(const char *directory, const char *cluster_id,
                                    struct terms *terms);
 
-/* Pass the current table for terms_file_save(). Called on the consensus thread; does no I/O. */
+/* Copy @terms for the next terms_file_save(). Called on the consensus thread; does no I/O. */
 void terms_file_update(struct terms_file *file, const struct terms *terms);
 
 /* Write the table if it has a new term. After a failure, the next call retries. Only one thread at
