@@ -1,8 +1,10 @@
-/* 1. cold_reads_add() submits a prefetch job for each page, unless that page was read recently.
- * 2. touch() reads the session and its events on a warmer thread, and discards them.
+/* Prefetching pages of events takes three steps:
+ *
+ * 1. cold_reads_add() submits a prefetch job for each page, unless that page was read recently.
+ * 2. touch() reads the session and its events on a warmer thread, which loads them from disk.
  * 3. After the last job, on_warm() starts the real read on the api thread.
  *
- * If the warmer is full, the page is not prefetched, and the real read may block on disk. */
+ * If the warmer's queue is full, the page is skipped, and the real read may block on disk. */
 #include "api/data/cold_history.h"
 
 #include <stdlib.h>

@@ -132,7 +132,7 @@ static void answer_keys(struct request *request, struct view *view, const json_t
     buffer_close(&answer.remaining);
 }
 
-/* Called twice: with @view NULL when the request arrives, and with a view once it may be read. */
+/* Called with @view NULL when the request arrives, and again once the state may be read. */
 static void run(struct request *request, struct view *view)
 {
     const json_t *keys;
