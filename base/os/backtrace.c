@@ -49,7 +49,7 @@ static _Unwind_Reason_Code on_frame(struct _Unwind_Context *context, void *data)
     if (address == 0 || stack->n_frames == BACKTRACE_MOST_FRAMES) {
         return _URC_END_OF_STACK;
     }
-    /* Subtract 1 from a return address, which may belong to the next line or function. */
+    /* A return address may belong to the next line or function, so step back into the call. */
     stack->frames[stack->n_frames++] = was_interrupted ? address : address - 1;
     return _URC_NO_REASON;
 }

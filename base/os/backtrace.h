@@ -13,8 +13,9 @@ struct backtrace {
     uintptr_t frames[BACKTRACE_MOST_FRAMES]; /* Innermost frame first. */
 };
 
-/* Capture the calling thread's stack; in a signal handler, from the interrupted instruction. The
- * process's first call initializes the unwinder, and must not be made in a handler. */
+/* Capture the calling thread's stack. In a signal handler, the trace starts at the interrupted
+ * instruction. The process's first call initializes the unwinder, so it must not be in a
+ * handler. */
 void backtrace_walk(struct backtrace *stack);
 
 /* Install the handler for SIGRTMIN. Call it once, before backtrace_of(). */

@@ -1,5 +1,6 @@
-/* A time zone only maps UTC to local time. This file computes the inverse, following the rules
- * in cron.h for local times that a clock change skips or repeats. */
+/* zone.h only maps UTC to local time. Finding a schedule's next run also needs the inverse,
+ * which moment_of() computes. cron.h has the rules for local times that a clock change skips or
+ * repeats. */
 #include "base/os/cron.h"
 
 #include <string.h>
@@ -159,7 +160,8 @@ static bool fits_day(const struct cron *cron, const struct calendar_time *parts)
     return cron->has_days && cron->has_weekdays ? day || weekday : day && weekday;
 }
 
-/* False for impossible dates such as February 30, whose search would scan the whole HORIZON. */
+/* Returns false if @cron names only impossible dates, such as February 30. This avoids a futile
+ * search up to HORIZON. */
 static bool has_any_day(const struct cron *cron)
 {
     static const unsigned longest[] = {31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
@@ -180,8 +182,8 @@ static int64_t misses_by(const struct cron *cron, int64_t local)
 {
     struct calendar_time parts = calendar_split(local);
 
-    /* When skipping a year or month, stop two days before its end, because a clock change can
-     * move local time ahead by a whole day. */
+    /* When skipping a year or month, stop two days before its end. A clock change can move local
+     * time ahead by a whole day, so a longer skip could miss a match. */
     if (!fits_year(cron, parts.year) && parts.month < 12) {
         return calendar_month_start(parts.year, 13) - 2 * DAY - local;
     }
@@ -286,8 +288,8 @@ enum status cron_next(const struct cron *cron, struct slice zone_name, uint64_t 
 }
 
 /* Find the next run after the one at @time_ms. If @time_ms does not match under this node's
- * tzdata, a node with different rules computed it. Skip an hour then, or the same local time might
- * run twice. */
+ * tzdata, a node with different rules computed it. The search then starts an hour later (unless
+ * @cron is hourly), so that the same local time does not run twice. */
 static enum status next_behind(const struct cron *cron, const struct zone *zone, uint64_t time_ms,
                                uint64_t *next_ms)
 {

@@ -4,8 +4,8 @@
 
 #include "base/core/error.h"
 
-/* Remove the file or directory "@directory@entry", if it exists. Symbolic links are removed, and
- * not followed. */
+/* Remove the file or directory at the concatenation of @directory and @entry, if it exists.
+ * Symbolic links are removed, and not followed. */
 MUST_USE enum status file_tree_remove(const char *directory, const char *entry,
                                       struct error *error);
 

@@ -7,7 +7,8 @@
 
 #define ECS_VERSION "8.11.0"
 #define NS_PER_MS   1000000
-#define NAME_BYTES  40U /* Field names are truncated to this, so all of them fit in a line. */
+/* Field names are truncated to this size, so that LOG_MAX_FIELDS fields always fit in a line. */
+#define NAME_BYTES 40U
 
 /* Field names that map to a standard ECS field, or that are synonyms of another name. */
 static const struct alias {
@@ -163,8 +164,8 @@ size_t log_ecs_format(const struct log_ecs_event *event, char line[LOG_LINE_BYTE
                    "with short texts, all fields fit");
 
     put_event(&writer, event, LOG_LINE_BYTES, LOG_LINE_BYTES);
-    /* Lower the limit on string lengths until the line fits. The message repeats the fields, so
-     * it gets half the limit of a field. */
+    /* Lower the limit on string lengths until the line fits. The message gets only half that
+     * limit, because it repeats the values of the fields. */
     for (size_t most = 2 * LOG_LINE_BYTES; writer.is_full; most -= most / 8) {
         writer = (struct writer){.line = line};
         put_event(&writer, event, most / 2, most);

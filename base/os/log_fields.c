@@ -192,7 +192,8 @@ static struct slice take_text(int precision, va_list *args)
     return slice_of(text, precision < 0 ? strlen(text) : strnlen(text, (size_t)precision));
 }
 
-/* Returns false for an unknown conversion, because later arguments cannot be located then. */
+/* Consume the next argument, and add it as the field @name unless that is empty. Returns false
+ * for an unknown conversion, after which the remaining arguments cannot be located. */
 static bool add_argument(struct log_fields *fields, struct slice name,
                          const struct conversion *conversion, va_list *args)
 {

@@ -47,7 +47,7 @@ void log_fields_add_number(struct log_fields *fields, const char *name, uint64_t
  * %d, %u, %x or %%. */
 void log_fields_add_formatted(struct log_fields *fields, const char *format, va_list args);
 
-/* @format without its "{name}" marks, for printf(). The result is @plain or @format. */
+/* Returns @format without its "{name}" marks, for printf(): a copy in @plain, or @format itself. */
 const char *log_fields_plain_format(const char *format, char plain[LOG_FORMAT_BYTES]);
 
 #endif

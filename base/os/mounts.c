@@ -23,7 +23,8 @@ static bool is_mounted(const char *directory)
 {
     FILE *mounts = setmntent(TABLE_OF_MOUNTED, "re");
     const struct mntent *entry;
-    bool is_there = mounts == NULL; /* If the table is unreadable, assume that it is mounted. */
+    /* If the mount table is unreadable, assume that @directory is mounted. */
+    bool is_there = mounts == NULL;
 
     while (mounts != NULL && (entry = getmntent(mounts)) != NULL) {
         is_there = is_there || (is_at_or_above(entry->mnt_dir, directory) &&

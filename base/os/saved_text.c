@@ -25,8 +25,8 @@ static uint32_t unit_at(struct slice text, size_t i, bool is_big)
                   : (uint32_t)text.data[i + 1] << 8 | text.data[i];
 }
 
-/* Detect UTF-16 by its byte-order mark, or by two leading ASCII characters: no other encoding
- * has NUL bytes in those positions. */
+/* Detect UTF-16 by its byte-order mark, or by two leading code units that are ASCII. Each of
+ * these has a NUL byte, at a position where other encodings have none. */
 static bool is_utf16(struct slice text, bool is_big)
 {
     if (text.size < 2) {

@@ -37,8 +37,8 @@ uint64_t usage_memory_bytes(void)
     return kib * 1024;
 }
 
-/* The number after @prefix at the start of a line; UINT64_MAX for "max" or a missing line or
- * file. */
+/* Returns the number after @prefix at the start of a line in the file @path. Returns UINT64_MAX
+ * if the value is "max", or if the line or the file is missing. */
 static uint64_t read_limit(const char *path, const char *prefix)
 {
     FILE *file = fopen(path, "re");
@@ -177,7 +177,8 @@ unsigned usage_descriptors(void)
     const struct dirent *entry;
     unsigned count = 0;
 
-    if (directory == NULL) { /* Counting needs a descriptor itself. */
+    /* opendir() itself needs a descriptor. If it fails with EMFILE, all of them are in use. */
+    if (directory == NULL) {
         return errno == EMFILE ? (unsigned)sysconf(_SC_OPEN_MAX) : 0;
     }
     while ((entry = readdir(directory)) != NULL) {

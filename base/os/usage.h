@@ -11,8 +11,8 @@ uint64_t usage_memory_bytes(void);
  * configured limit and physical memory. @root is prepended to /proc and /sys; pass "" except in
  * tests. */
 uint64_t usage_memory_limit_bytes(const char *root);
-/* Set the limit of a cgroup that the process cannot see; 0 for no limit. Call before threads
- * start. */
+/* Set the configured memory limit, or 0 for none. It is meant for a cgroup limit that the
+ * process cannot see. Call before threads start. */
 void usage_configure_memory_limit(uint64_t bytes);
 
 /* CPU time used by all threads of the process. */

@@ -1,8 +1,8 @@
-/* Lets any thread wake a libuv loop, for paths that do so thousands of times a second.
+/* Lets any thread wake a libuv loop, for code that does so thousands of times a second.
  *
- * It replaces uv_async_t. In libuv 1.44 (Debian 12), the woken loop spins until uv_async_send() has
- * returned, and then yields its core (uv__async_spin()). That is the common case on busy cores,
- * because the woken thread preempts the sender. */
+ * uv_async_t is too slow for that. In libuv 1.44 (Debian 12), the woken loop spins while the sender
+ * is still in uv_async_send(), and then yields its core (uv__async_spin()). On busy cores this
+ * happens most of the time, because the woken thread preempts the sender. */
 #ifndef HOLDFAST_BASE_WAKEUP_H
 #define HOLDFAST_BASE_WAKEUP_H
 

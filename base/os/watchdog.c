@@ -1,8 +1,9 @@
 /* Each watched thread increments a progress counter. Four times a second, the watchdog reads that
  * counter and the thread's CPU time, and accumulates the time while the counter stays the same.
  *
- * A stuck thread may hold any lock, so the watchdog allocates nothing and logs without locks. If it
- * still blocks, say on a hung log disk, a stuck WATCHDOG_EXIT thread exits the process itself. */
+ * A stuck thread may hold any lock, so the watchdog allocates nothing and logs without locks. It
+ * may still block, for example on a hung log disk. So with WATCHDOG_EXIT, the stuck thread also
+ * exits the process itself after a delay, in exit_later(). */
 #include "base/os/watchdog.h"
 
 #include <pthread.h>
@@ -124,7 +125,8 @@ static void report_incident(const struct watched *watched, const char *backtrace
                     message, backtrace);
 }
 
-/* Take the backtrace before logging: it starts exit_later(), which is needed if logging blocks. */
+/* Take the backtrace before logging. With WATCHDOG_EXIT, that makes the stuck thread run
+ * exit_later(), so the process exits even if logging blocks. */
 static void report(const struct watched *watched)
 {
     bool exits = watched->action == WATCHDOG_EXIT;

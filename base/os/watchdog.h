@@ -26,8 +26,8 @@ MUST_USE enum status watchdog_start(int exit_status, struct error *error);
 void watchdog_enter(const char *name, enum watchdog_action action);
 void watchdog_leave(void);
 
-/* Record that the calling thread has returned to its loop. Also call it between the items of a
- * finite batch whose size clients choose, or many expensive requests could look like an endless
+/* Record that the calling thread has returned to its loop. Also call this between the items of a
+ * finite batch whose size depends on clients; otherwise a large batch could look like an endless
  * loop. It only increments a counter, and any thread may call it. */
 void watchdog_progress(void);
 

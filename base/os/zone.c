@@ -71,7 +71,8 @@ static bool take_block(struct wire_reader *reader, size_t time_bytes, struct zon
     *version = wire_get_u8(reader);
     (void)wire_get_raw(reader, 15); /* Unused. */
     for (size_t i = 0; i < COUNTS; i++) {
-        counts[i] = __builtin_bswap32(wire_get_u32(reader)); /* The reader is little-endian. */
+        /* TZif is big-endian, but wire_get_u32() reads little-endian. */
+        counts[i] = __builtin_bswap32(wire_get_u32(reader));
     }
     zone->n_transitions = counts[TRANSITIONS];
     zone->time_bytes = time_bytes;
@@ -173,7 +174,7 @@ static bool open_file(const char *directory, struct slice name, struct zone *zon
     return true;
 }
 
-/* Use the index to resolve a name with different letter case, or an obsolete alias. */
+/* Look up @name in tzdata.zi, which resolves a different letter case or an obsolete alias. */
 static bool open_by_index(const char *directory, struct slice name, struct zone *zone)
 {
     struct buffer index = BUFFER_EMPTY;

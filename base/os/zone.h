@@ -15,8 +15,10 @@
 #define ZONE_NAME_BYTES 64
 
 struct zone_names {
-    char spelled[ZONE_NAME_BYTES + 1]; /* With the correct letter case, or like +05:30. */
-    /* The file that was read: the link's target for an alias without a file, "" for an offset. */
+    /* The zone's name in the correct letter case, or an offset such as "+05:30". */
+    char spelled[ZONE_NAME_BYTES + 1];
+    /* The name of the zone's file. For an alias without a file of its own, this is the zone that
+     * it links to. Empty for an offset. */
     char file[ZONE_NAME_BYTES + 1];
 };
 
