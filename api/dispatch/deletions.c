@@ -87,7 +87,7 @@ void deletions_note(struct request *request, struct slice command, struct slice 
     /* Cannot fail: this command has already been decoded once. */
     CHECK(command_decode(command, &decoded, NULL) == STATUS_OK);
     for (uint32_t i = 0; i < decoded.n_operations; i++) {
-        /* The result of a rejected command contains only the failed operation. */
+        /* Results may end early: a rejected command has only that of its failed operation. */
         if (result.size > 0 && !result_next(&executed.operations, &outcome)) {
             break;
         }

@@ -7,7 +7,7 @@
 #include "base/core/wire.h"
 #include "storage/schema/command.h"
 
-/* One audited deletion. No field contains an end user's id. */
+/* One audited deletion. It omits the ids of the calling user and of an erased user. */
 struct deletion {
     struct slice action; /* For example "delete-session". */
     struct slice target; /* The target and the detail may be empty. */
@@ -16,7 +16,8 @@ struct deletion {
 
 bool deletions_are_in(const struct command *command);
 
-/* If @command deletes a session, record the caller's token name, which later 410 responses show. */
+/* If @command deletes a session, set command->caller to the name of the request's token. Later
+ * 410 responses for that session show the name. */
 void deletions_sign(const struct request *request, struct command *command);
 
 /* Append to request->deletions the deletions in the encoded @command that succeeded according to

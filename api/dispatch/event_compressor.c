@@ -6,7 +6,8 @@
 #include "base/core/shortage.h"
 #include "storage/state/event_frames.h"
 
-/* On 2 KB of English text, level 3 takes a third longer and saves less than 1 % more space. */
+/* The zstd level. On 2 KB of English text, level 3 takes a third longer and saves under 1 %
+ * more. */
 #define COMPRESSION_LEVEL 1
 
 static void append_frame(struct event_compressor *compressor, struct slice plain,
@@ -16,7 +17,7 @@ static void append_frame(struct event_compressor *compressor, struct slice plain
     size_t size = ZSTD_compressCCtx(compressor->zstd, buffer_reserve(frames, bound), bound,
                                     plain.data, plain.size, COMPRESSION_LEVEL);
 
-    if (ZSTD_isError(size)) { /* With room for the worst case, only an allocation can fail. */
+    if (ZSTD_isError(size)) { /* The buffer is large enough, so only an allocation can fail. */
         shortage_exit("could not allocate memory to compress an event");
     }
     (void)buffer_extend(frames, size); /* zstd has already written the bytes. */

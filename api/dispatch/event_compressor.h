@@ -1,7 +1,7 @@
 /* Compresses the data of the events in a command before it is sent to the leader.
  *
- * The log, the journal and the state then hold the same frames (storage/state/event_frames.h) on
- * every node. Clients never send or receive a frame. One compressor per api thread. */
+ * The log, journal and state of all nodes then hold the same zstd frames; see
+ * storage/state/event_frames.h. Clients never see these frames. One compressor per api thread. */
 #ifndef HOLDFAST_API_EVENT_COMPRESSOR_H
 #define HOLDFAST_API_EVENT_COMPRESSOR_H
 
