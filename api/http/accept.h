@@ -10,8 +10,9 @@ enum accept_preference {
     ACCEPT_PREFERS_OTHER
 };
 
-/* Compare the client's preference for the media type @other with that for application/json. The
- * higher "q" wins. On a tie, an explicitly listed type wins over a wildcard match. */
+/* Compare the client's preference for the media type @other with that for application/json. JSON
+ * wins unless @other is listed explicitly. Then the higher "q" wins, and on a tie, @other wins if
+ * JSON matches only a wildcard. */
 enum accept_preference accept_compare(const struct request *request, const char *other);
 
 #endif

@@ -2,7 +2,8 @@
 
 #include "api/http/http.h"
 
-/* Each x is a lower-case hexadecimal digit: version, trace-id, parent-id and trace-flags. */
+/* The header's format: version, trace-id, parent-id, trace-flags. Each x is a lower-case hex
+ * digit. */
 #define PATTERN   "xx-xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx-xxxxxxxxxxxxxxxx-xx"
 #define SIZE      (sizeof PATTERN - 1)
 #define TRACE_AT  3
@@ -24,7 +25,8 @@ static bool begins_with_pattern(struct slice value)
     return true;
 }
 
-/* Versions after 00 may append fields. A comma shows that a proxy has joined repeated headers. */
+/* True if @value ends after the pattern, or has further fields, which versions after 00 allow. A
+ * comma is invalid: it shows that a proxy has joined repeated headers. */
 static bool has_valid_end(struct slice value)
 {
     return value.size == SIZE || (memcmp(value.data, "00", 2) != 0 && value.data[SIZE] == '-' &&
