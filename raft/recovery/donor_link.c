@@ -30,7 +30,7 @@ struct donor_link {
     struct channel *channel;
     uint64_t heard_ms;
     uint64_t silence_ms;
-    uint64_t works_until_ms; /* See donor_link_await_work(). */
+    uint64_t works_until_ms; /* When the @limit_ms of donor_link_await_work() ends, or 0. */
     bool is_stopped;
     void (*closed)(void *data);
     void *closed_data;
@@ -177,7 +177,8 @@ void donor_link_send(struct donor_link *link, const struct frame *frame)
 
 void donor_link_await(struct donor_link *link, uint64_t silence_ms)
 {
-    uv_update_time(link->options.loop); /* The owner may have blocked on disk I/O. */
+    /* Refresh the loop's cached time, because the caller may have blocked on disk I/O. */
+    uv_update_time(link->options.loop);
     link->heard_ms = uv_now(link->options.loop);
     link->silence_ms = silence_ms;
     link->works_until_ms = 0;

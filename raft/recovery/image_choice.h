@@ -1,9 +1,10 @@
 /* Decides whether a state transfer requests a full backup or a new snapshot from the next donor.
+ * When all donors have refused the current kind (enum image_source), it changes as follows:
  *
  *   RECENT_BACKUP -> SNAPSHOT <-> ANY_BACKUP
  *
- * The source changes when all donors have refused the current one. After IMAGE_CHOICE_BACKUPS
- * backup transfers were started without success, only snapshots are requested. No I/O. */
+ * After IMAGE_CHOICE_BACKUPS backup transfers were started without success, only snapshots are
+ * requested. No I/O. */
 #ifndef HOLDFAST_RAFT_IMAGE_CHOICE_H
 #define HOLDFAST_RAFT_IMAGE_CHOICE_H
 
@@ -11,7 +12,7 @@
 
 enum image_source { IMAGE_RECENT_BACKUP, IMAGE_SNAPSHOT, IMAGE_ANY_BACKUP };
 
-/* Initialize with zeros, and set source to the first source to try. */
+/* Initialize with zeros, and set @source to the kind of image to request first. */
 struct image_choice {
     enum image_source source;
     /* Private. */
@@ -19,7 +20,7 @@ struct image_choice {
     unsigned n_backups;
 };
 
-/* Record that one of the @n_donors donors could not send the current source. */
+/* Record that one of the @n_donors donors could not send the requested kind of image. */
 void image_choice_refused(struct image_choice *choice, unsigned n_donors);
 
 /* Record that a donor has started to send a full backup. */

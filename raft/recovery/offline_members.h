@@ -24,8 +24,8 @@ MUST_USE enum status offline_members_read(struct store *store, struct offline_me
 MUST_USE enum status offline_members_follow(struct offline_members *members,
                                             const struct entry *entry, struct error *error);
 
-/* Add the members in the identity @known that are missing and were not removed, because the state
- * of a just-formed cluster lists no members yet. Frees the list of removed ids. */
+/* Add each member from the identity @known that is missing and was not removed. This is needed
+ * because a just-formed cluster's state lists no members yet. Frees the list of removed ids. */
 void offline_members_finish(struct offline_members *members, const struct identity *known);
 
 /* Return the member with this @id, or NULL if there is none. */

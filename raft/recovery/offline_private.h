@@ -14,7 +14,7 @@ void offline_draw_identity(struct offline_made *made, const char *name, const ch
 MUST_USE enum status offline_rebase(struct store *store, uint64_t last_index, uint64_t last_term,
                                     const char *old_base, struct offline_made *made,
                                     struct error *error);
-/* Fill in @made from a @state that an earlier run has rebased to @cluster_id. */
+/* Fill in @made from a @state that an interrupted run has already assigned to @cluster_id. */
 void offline_take_rebased(const struct machine_position *state, const char *cluster_id,
                           struct offline_made *made);
 

@@ -3,8 +3,9 @@
  * 1. The directory is marked as unfinished.
  * 2. The state is built in state.new, which is called the copy. When restoring from an archive, an
  *    existing complete copy is reused, and only later entries are replayed (state_copy.h).
- * 3. If the restore is only being prepared, the copy's scrub advances, and the command ends.
- * 4. Otherwise the state is rebased and renamed, and the rest is as in a recovery (offline.c).
+ * 3. With --prepare, the copy is only scrubbed for a limited time, and the command ends here.
+ * 4. Otherwise the state is assigned to a new cluster ("rebased") and renamed to state/. The log
+ *    and the identity are then created as in a recovery (offline.c).
  *
  * A prepared copy is discarded only on request, or if it is damaged. If a gap in the archive stops
  * its replay, it is kept until a replacement in state.next is complete. A copy left by an
@@ -53,7 +54,7 @@ static void notify(const struct restoring *restoring, const char *what, const st
     }
 }
 
-/* Add advice on how to discard an unusable prepared copy to @error. */
+/* Append advice to @error on how to discard the unusable prepared copy. */
 static enum status refuse_copy(struct error *error)
 {
     const struct error cause = *error;
@@ -103,7 +104,8 @@ static bool is_unfinished(const char *path)
     return identity_read_mark(path, IDENTITY_UNFINISHED, reason);
 }
 
-/* Open and mark the directory. It must be missing, empty, or left by an unfinished restore. */
+/* Open the directory, and mark it as unfinished. It must be missing, empty, or left by an
+ * interrupted restore. */
 static enum status open_directory(const char *path, struct identity_directory **directory,
                                   struct error *error)
 {
@@ -182,7 +184,7 @@ static enum status find_copy(struct restoring *restoring, struct error *error)
     return refuse_copy(error);
 }
 
-/* Format the restore's target as a "goal" string. Runs with equal goals restore the same point. */
+/* Format the point to restore as the string @goal. Runs with equal strings give the same state. */
 static void describe_goal(const struct restoring *restoring, char goal[STATE_COPY_GOAL_BYTES])
 {
     const struct restore_options *wanted = restoring->options->archive;
@@ -195,8 +197,9 @@ static void describe_goal(const struct restoring *restoring, char goal[STATE_COP
                    is_newest ? restore_facts(restoring->archive)->end_index : 0);
 }
 
-/* Check whether an interrupted run has already rebased the copy, which is possible only if the copy
- * has a goal. If that run had the same goal, set *@is_rebased, and take over its new cluster. */
+/* Check whether an interrupted run has already rebased the copy, that is, assigned it to a new
+ * cluster. That is possible only if copy.goal is set. If that run restored the same point, set
+ * *@is_rebased, and reuse its cluster id. */
 static enum status find_rebased(struct restoring *restoring, bool *is_rebased, struct error *error)
 {
     const struct store_options options = {.directory = restoring->copy_path};
@@ -260,14 +263,14 @@ static enum status on_imported(void *data, uint64_t bytes, uint64_t of_bytes, st
     return STATUS_OK;
 }
 
-/* True if @status means that the copy cannot be continued, rather than a disk or network error. */
+/* True if @status means that the copy cannot be continued. False for disk and network errors. */
 static bool is_unusable(enum status status)
 {
     return status == STATUS_MISMATCH || chain_walk_skips(status);
 }
 
-/* Build a new copy in state.next, then replace the old one. Until then, the old copy can still
- * restore the points before the gap in the archive. */
+/* Build a new copy in state.next, then replace the old one. The old copy is kept until then,
+ * because it can still restore the points before the archive's gap that stopped its replay. */
 static enum status build_beside(struct restoring *restoring, struct error *error)
 {
     const char *path = restoring->next_path;
@@ -298,7 +301,7 @@ static enum status scrub_small_copy(const struct restoring *restoring, struct er
     return status;
 }
 
-/* Check the copy for corrupt pages. The state hash is a running sum, and cannot detect them. */
+/* Scrub the copy for corrupt pages, which the incrementally updated state hash cannot detect. */
 static enum status scrub_copy(const struct restoring *restoring, struct error *error)
 {
     const struct offline_restore *options = restoring->options;
@@ -370,8 +373,8 @@ static enum status build_from_archive(struct restoring *restoring, struct error 
 
 /* --- Finishing --- */
 
-/* Rebase above position.stored, because a state from --from-state may record persisted log entries
- * beyond those that it has applied. */
+/* Assign the copy to the new cluster, at an index above position.stored. In a state from
+ * --from-state, that last persisted log index may be higher than the applied index. */
 static enum status rebase_copy(struct restoring *restoring, struct error *error)
 {
     const struct store_options options = {.directory = restoring->copy_path};
@@ -470,7 +473,7 @@ static enum status open_source(struct restoring *restoring, struct error *error)
     wanted.has_copy =
         options->from_state != NULL || (is_unfinished(options->directory) && !options->starts_over);
     wanted.is_alone = true;
-    /* Appending leaves holes in the file, which would slow down the next run on this copy. */
+    /* Do not append to a prepared copy: that leaves holes in its file, which slow the next run. */
     wanted.appends = !options->prepares;
     wanted.on_loaded = on_loaded;
     wanted.loaded_data = restoring;

@@ -11,8 +11,10 @@
 
 struct state_copy {
     char cluster_id[IDENTITY_CLUSTER_BYTES + 1];
-    bool is_prepared; /* From --prepare or --from-state; false if left by an interrupted restore. */
-    /* The target of the restore that has begun to rebase this copy; "" if none has. */
+    /* True if made by --prepare or --from-state; false if left by an interrupted restore. */
+    bool is_prepared;
+    /* The point being restored, once a restore has begun to assign this copy to a new cluster;
+     * "" before that. */
     char goal[STATE_COPY_GOAL_BYTES];
 };
 
@@ -34,7 +36,7 @@ MUST_USE enum status state_copy_discard(const char *directory, struct error *err
 MUST_USE enum status state_copy_adopt(const char *source, const char *directory,
                                       const struct state_copy *copy, struct error *error);
 
-/* Scrub the copy further, until the pass ends or for @most_ms. Fails like scrub_step(). */
+/* Continue the copy's scrub until the pass ends or @most_ms is over. Fails like scrub_step(). */
 MUST_USE enum status state_copy_scrub(const char *directory, uint64_t most_ms, struct error *error);
 
 #endif

@@ -93,7 +93,7 @@ enum status state_sender_backup_piece(struct guest *guest, struct error *error)
     if (status == STATUS_BUSY) {
         state_sender_report_work(guest);
     }
-    /* The end is not an error: the receiver does not know the piece count, and pulls past it. */
+    /* Ignore requests past the last piece: the receiver does not know how many pieces there are. */
     return status == STATUS_END ? STATUS_BUSY : status;
 }
 
@@ -136,7 +136,8 @@ static void send_steps(struct guest *guest, struct slice steps)
         refuse_steps(guest, &error);
         return;
     }
-    /* Always report that more entries follow: only the journal can tell that none are left. */
+    /* Always report that more entries follow, because the archive may lag behind this node. Only a
+     * response from the journal can report the end. */
     journal_statistics(guest->sender->options.journal, &journal);
     frame.steps.last_index =
         journal.last_index > guest->feed_index ? journal.last_index : guest->feed_index + 1;

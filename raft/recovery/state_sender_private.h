@@ -14,7 +14,7 @@ enum feed_stage {
     FEED_STAGE_STEPS_SENT,
 };
 
-/* A connected receiver. */
+/* A connected member that requests the state or log entries from this node. */
 struct guest {
     struct link link;
     struct state_sender *sender;
@@ -33,7 +33,7 @@ struct guest {
     enum feed_stage feed_stage;
     uint64_t feed_index; /* The feed's next log entries follow this index. */
 
-    bool wants_reports; /* The receiver has sent FRAME_STATE_WATCH. */
+    bool wants_reports; /* The receiver has asked for progress reports (FRAME_STATE_WATCH). */
     uint64_t reported_ms;
     uint64_t spool_progress; /* The last value of image_spools_progress(). */
 };
@@ -58,7 +58,8 @@ void state_sender_report_work(struct guest *guest);
 
 /* state_sender_archive.c */
 
-/* The two find functions respond immediately, or from a later state_sender_poll_feed(). */
+/* Handle a request for a full backup, or for the log entries after @after. The response is sent
+ * immediately, or from a later state_sender_poll_feed(). */
 void state_sender_find_backup(struct guest *guest, const struct frame_state_ask *ask);
 void state_sender_find_steps(struct guest *guest, uint64_t after);
 void state_sender_poll_feed(struct guest *guest);

@@ -8,13 +8,14 @@
 #include "raft/recovery/donor_link.h"
 #include "storage/machine/catch_up.h"
 
-/* Tracks whether more entries are missing than STEP_TREND_MS ago. The struct starts zeroed. */
+/* struct step_trend tracks whether the receiver is falling behind, by comparing the number of
+ * missing entries at this interval. The struct starts zeroed. */
 #define STEP_TREND_MS 10000u
 struct step_trend {
     bool is_growing;
     /* Private. */
     uint64_t since_ms;
-    uint64_t missing_steps; /* The count at since_ms. */
+    uint64_t missing_steps; /* The number of missing entries at since_ms. */
 };
 void step_trend_note(struct step_trend *trend, uint64_t missing_steps, uint64_t now_ms);
 
