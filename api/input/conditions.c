@@ -38,7 +38,8 @@ enum status conditions_finish(struct input *input, struct operation *operation)
     }
     if (operation->preconditions.has_epoch && operation_is_about_tasks(operation->kind) &&
         api_feature_level(input->request->thread) < FEATURE_LEVEL_ALL_CONDITIONS) {
-        /* Older members would compare the epoch with 0, and reject previously valid requests. */
+        /* Drop the epoch precondition: older members would compare the epoch with 0, and reject
+         * requests that used to succeed. */
         operation->preconditions.has_epoch = false;
     }
     return status;

@@ -24,7 +24,7 @@ enum status place_refuse(const struct place *place, const char *name, const char
 {
     char pointer[MAX_PLACE];
 
-    /* Cannot be truncated: the pointer and the field name are ours, and short. */
+    /* Cannot be truncated: the pointer and the field name are short, and not client input. */
     (void)snprintf(pointer, sizeof pointer, "%s/%s", place->pointer, name);
     return input_refuse_body(place->input, PROBLEM_INVALID_FIELD, pointer, "%s", detail);
 }
