@@ -2,10 +2,10 @@
 # How tools/dev and tools/run-tests configure their builds. Sourced, not run.
 # shellcheck disable=SC2034,SC2154 # Those scripts set $top, and use the other variables.
 
-# "tools/dev build" and "test" share this directory, so that the product is compiled once. Both lock it while they build.
+# "tools/dev build" and "test" share this directory, so that Holdfast is compiled once. Both lock it to build.
 shared_build=$top/build
-# Without --full, these builds do not treat warnings as errors, because a newer compiler may add some. They append the
-# compiler's output to this file.
+# "tools/dev build" and plain "tools/dev test" build without -Werror, because a newer compiler may add warnings. They
+# append the compiler's output to this file, which discard_unchecked_objects searches for warnings.
 unchecked_messages=$shared_build/without-werror.out
 
 # Set the arrays "optimized", "quick" and "clang" to configure arguments that suit the installed tools.
@@ -25,7 +25,8 @@ choose_compilers() {
     clang=(--enable-werror "CC=${ccache}clang" 'CFLAGS=-O1 -gline-tables-only' "$linker")
 }
 
-# Remove the objects if one of them had a warning, so that --full=PARTS and CI compile them again with -Werror.
+# If a build without -Werror printed a warning, remove all objects of the shared build. "tools/dev test --full=PARTS" and
+# CI then compile them again with -Werror.
 discard_unchecked_objects() {
     ! grep -qsE 'warning:|\[-W' "$unchecked_messages" || flock "$shared_build" make -s -C "$shared_build" clean-objects
     rm -f "$unchecked_messages"

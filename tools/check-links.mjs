@@ -48,7 +48,7 @@ function readPage(file) {
 
     for (const [i, block] of blocks.entries()) {
         const tokens = block.children ?? [block];
-        line = block.map ? block.map[0] + 1 : line; // A table cell has no map, so it keeps its row's line.
+        line = block.map ? block.map[0] + 1 : line; // Table cells have no line number: use the row's.
         if (blocks[i - 1]?.type === 'heading_open') {
             const words = tokens.filter((token) => token.type === 'text' || token.type === 'code_inline');
             anchors.add(slugger.slug(words.map((token) => token.content).join('')));
@@ -76,7 +76,8 @@ function readReferences(file) {
 }
 
 /**
- * Finds the folder that a reference is relative to: the package that contains the file, or the top of the tree.
+ * Finds the folder that a reference is relative to: the nearest folder above `file` in which `target` exists, or
+ * else the top of the tree.
  * @param {string} file
  * @param {string} target
  * @returns {string}

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Docker and Podman helpers for the scripts that source this file. Like tools/dev, those run on the host, so they may
-# use only what macOS has: bash 3.2 and POSIX tools.
+# Docker and Podman helpers for the scripts that source this file. Like tools/dev, those scripts run on the host, so
+# they may use only what macOS has: bash 3.2 and POSIX tools.
 # shellcheck disable=SC2034 # Those scripts use the variables.
 
 top=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)
@@ -42,10 +42,10 @@ find_engine() {
         '  Podman and podman-compose    https://podman.io/docs/installation'
 }
 
-# build_image NAME FLAG...
+# build_image NAME FLAG...: build deploy/Containerfile as the image NAME, or exit.
 build_image() {
     say "Building the image $1. This takes a few minutes the first time."
-    # Podman's default image format does not support health checks.
+    # Use Docker's image format, because Podman's default format does not support health checks.
     (cd "$top" && BUILDAH_FORMAT=docker $engine build -f deploy/Containerfile -t "$@" . >&2) ||
         die "Could not build the image $1."
 }

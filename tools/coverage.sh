@@ -2,8 +2,8 @@
 # How "tools/dev test --full=coverage" finds the executed lines. Sourced by tools/run-tests, not run.
 # shellcheck disable=SC2154 # That script sets the variables.
 
-# Use single-byte counters (LLVM 19 or later), which only record whether code has run. Incrementing counters must be
-# atomic when processes share them, which makes the tests about eight times slower.
+# Use single-byte counters (LLVM 19 or later), which only record whether code has run. Ordinary counters would need
+# atomic increments, because processes share them. That would make the tests about eight times slower.
 llvm=19
 
 # Tests start nodes as other users and with an empty environment, so the path of a world-writable directory is compiled

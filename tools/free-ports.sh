@@ -11,7 +11,7 @@ port_is_free() {
 
 # Claim port $1 and print it, or print an empty line if another test has claimed it. As in tests/lib/base/ports.c, the
 # claim is the name of an abstract socket. A child process holds it until the reader of its output closes the pipe.
-# Every Debian system has this much of Perl.
+# The script needs only perl-base, which every Debian system has.
 claim_port() {
     # shellcheck disable=SC2016 # Perl expands these variables.
     exec perl -MSocket -e '
@@ -24,13 +24,13 @@ claim_port() {
         select($output, undef, undef, undef);' "$1" </dev/null
 }
 
-# reserve PORT...: claim all of them or none, for as long as this script or one of its children runs.
+# reserve PORT...: claim all of these ports or none, for as long as this script or one of its children runs.
 reserve() {
     local wanted claimed claim claims=()
     for wanted; do
         exec {claim}< <(claim_port "$wanted")
         claims+=("$claim")
-        read -r claimed <&"$claim" || exit 1 # Perl has failed, and would for any other port.
+        read -r claimed <&"$claim" || exit 1 # Perl has failed, so trying other ports would not help.
         [ -z "$claimed" ] || continue
         for claim in "${claims[@]}"; do exec {claim}<&-; done
         return 1

@@ -1,5 +1,5 @@
-// Creates the README's screenshot of the console: starts three nodes, loads them for some minutes, and kills the leader
-// once. It needs the packages of "tools/dev setup --full=default", and pngquant to shrink the file.
+// Creates the README's screenshot of the console: starts three nodes, puts them under load for some minutes, and kills
+// the leader once. It needs the packages of "tools/dev setup --full=default", and pngquant to shrink the file.
 //
 // usage: HOLDFASTD=build/holdfastd node tools/screenshot-console.mjs docs/console.png [MINUTES]
 import { execFileSync } from 'node:child_process'
@@ -16,7 +16,7 @@ if (!file || !(Number(minutes) > 0)) {
   process.exit(2)
 }
 
-/** A load that rises and falls. A few of its tasks fail. */
+/** Creates and finishes tasks at a rate that rises and falls. About 5 % of the tasks fail. */
 async function work(cluster, duration_ms) {
   const worker = await registerWorker(cluster, 'crawler', 'fetcher', 'fetcher-1')
   for (const end = Date.now() + duration_ms; Date.now() < end; await sleep(1000)) {

@@ -3,17 +3,18 @@
 # shellcheck disable=SC2034,SC2154 # The scripts set $top, and use the other variables.
 
 all_parts='default sanitizers races lint distcheck sim mutations fuzz deploy faults clients interop manual'
-commit=  # The commit under test, once its record is open.
-pending= # Set while a run is recorded. It has a directory per part, with a file for each check yet to pass.
+commit=  # The commit under test. Set by open_record.
+pending= # While a run is recorded: a directory with a subdirectory per part, and in it a file per check yet to pass.
 
 # The directory of results. Its files are append-only, with lines "PART passed COMMIT" and "PART failed NAME". A file is
-# named after a commit, or after a hash of all source files except those that some parts ignore. A pass in the second
-# kind holds for every commit that differs only in ignored paths. The lists below name the paths to ignore, so that a
-# forgotten path only causes another run.
+# named after either a commit or a hash of the source files. The hash omits the paths that the file's parts ignore, so a
+# pass recorded under it holds for every commit that differs only in those paths. The patterns below list the ignored
+# paths rather than the relevant ones, so that forgetting a path only causes an unnecessary run.
 records=
 declare -A file_of=() # For each part, the name of the file that records its passes.
 
-# Markdown is ignored although some tests read it, because CI runs those on the release's own commit.
+# Changes to these paths keep a pass valid that was recorded under a hash. They include Markdown: some tests read it, but
+# CI runs those tests on the release's own commit.
 # docs/compatibility.md lists the releases to test, so it is never ignored.
 ignored_by_all='.*\.md$|tests/(manual|deploy|interop)/|tools/release$|tools/compare/(modes|lib|report|turns)/'
 ignored_by_all+='|tools/compare/bench-(compare|recovery)$|tests/unit/tools/(test_bench_all$|bench_outputs/)'
@@ -22,21 +23,22 @@ ignored_by_clients='tests/(unit|sim|fuzz|faults|cluster)/'
 never_ignored=(docs/compatibility.md clients/python/tests/launcher.py)
 
 core_parts='sanitizers races sim mutations fuzz'
-# These parts read no Markdown, so their failures are recorded under the hash, like their passes. Other failures are
-# recorded for the commit, because a corrected page must be able to clear them.
+# These parts read no Markdown, so their failures are recorded under the hash, like their passes. Failures of other
+# parts are recorded under the commit, because a change to Markdown alone may fix them, and would not change the hash.
 parts_without_pages='races sim mutations fuzz'
 
-# Root may run the tests in another user's clone.
+# Run git in this clone. safe.directory is needed because root may run the tests in another user's clone.
 git_here() { git -c safe.directory='*' --no-optional-locks -C "$top" "$@"; }
 
-# Print the commit, or fail if the source differs from it.
+# Print the id of HEAD. Fails if there are uncommitted changes or untracked files.
 clean_commit() {
     local changes
     [ -e "$top/.git" ] && changes=$(git_here status --porcelain --untracked-files=normal) && [ -z "$changes" ] &&
         git_here rev-parse --verify -q HEAD
 }
 
-# share_record PARTS [PATTERN]: record these parts under a hash of all files except PATTERN and ignored_by_all.
+# share_record PARTS [PATTERN]: set file_of for these parts to a name with a hash of the commit's files. The hash omits
+# the paths that match PATTERN or ignored_by_all, except those in never_ignored.
 share_record() {
     local part hash
     hash=$({
@@ -46,7 +48,8 @@ share_record() {
     for part in $1; do file_of[$part]=paths-$hash; done
 }
 
-# open_record: fails on uncommitted changes. The records are in Git's directory, which "tools/dev clean" keeps.
+# Set $commit, $records and file_of for HEAD. Fails if there are uncommitted changes. The records are in Git's directory,
+# so that they survive "tools/dev clean".
 open_record() {
     commit=$(clean_commit) || return 1
     records=$(cd "$top" && realpath "$(git_here rev-parse --git-common-dir)")/holdfast-tests
@@ -73,7 +76,7 @@ status_of() {
     fi
 }
 
-# parts_that_are STATUS
+# parts_that_are STATUS: print the parts for which status_of gives STATUS, separated by commas.
 parts_that_are() {
     local part
     for part in $all_parts; do [ "$(status_of "$part")" != "$1" ] || echo "$part"; done | paste -sd ,
@@ -101,13 +104,15 @@ describe_record() {
 # Each part is recorded as soon as its result is certain, so an interruption loses no pass and hides no failure.
 # The background jobs of tools/run-tests also call these functions, so their state is in files.
 
-# Print the environment variables that change what the tests cover. Any number of rounds from 1 up is allowed.
+# Print the names of the environment variables that are set and change what the tests cover. Such a run is not recorded.
+# HOLDFAST_TEST_ROUNDS is printed only if it is not a positive integer.
 changed_settings() {
     compgen -e | grep -xE 'SKIP_RELEASE_TESTS|TIDY_SINCE|FUZZ_SECONDS|SIM_(FROM|SEEDS|NEW_SEEDS)|MUTATION_SEEDS|HOLDFAST_(TEST_SEED|PLATFORM_.*|STATE_MB|ARCHIVE_.*)' || true
     [[ $HOLDFAST_TEST_ROUNDS =~ ^[1-9][0-9]*$ ]] || echo HOLDFAST_TEST_ROUNDS
 }
 
-# Start recording, if possible. Each part expects an extra check "all", which passes once all its checks are registered.
+# Start recording, if possible. Each part gets a placeholder check named "all", which tools/run-tests passes after it has
+# registered the part's real checks. This keeps the part from being recorded as passed too early.
 begin_record() {
     local obstacle part left=' '
     obstacle=$(changed_settings | paste -sd ,)
@@ -139,7 +144,8 @@ expect() {
     : >"$pending/$1/${2//\//:}"
 }
 
-# record_pass PART CHECK [OUTPUT]: if OUTPUT says that some tests were NOT RUN, the check stays pending.
+# record_pass PART CHECK [OUTPUT]: mark a check as passed, and record the part as passed if no check is left. If the
+# file OUTPUT says that some tests were NOT RUN, the check stays pending.
 record_pass() {
     [[ -n $pending && -e $pending/$1/${2//\//:} ]] || return 0
     ! grep -qaE '(\*\*\*|^lint:) NOT RUN' "${3:-/dev/null}" || return 0
@@ -152,5 +158,5 @@ record_pass() {
     fi
 }
 
-# record_failure PART CHECK
+# record_failure PART CHECK: record that the part has failed. Build failures are not recorded.
 record_failure() { [[ -z $pending || $1 == build ]] || echo "$1 failed $2" >>"$(failures_of "$1")"; }

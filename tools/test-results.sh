@@ -26,10 +26,11 @@ remember() {
     reasons+="$1"$'\n'"${why:-$(without_noise "$2" | tail -n 5)}"$'\n'
 }
 
-# omit WHY PART NAME: note a test that did not run. WHY is "release" or "machine".
+# omit WHY PART NAME: note a test that did not run. WHY is "release" if SKIP_RELEASE_TESTS excluded it, or "machine"
+# if the test skipped itself.
 omit() { omitted+="$*"$'\n'; }
 
-# fail_because NAME REASON
+# fail_because NAME REASON: count one failure, and add REASON to the summary.
 fail_because() {
     failed=$((failed + 1))
     reasons+="$1"$'\n'"$2"$'\n'
@@ -99,7 +100,7 @@ count_program() {
     esac
 }
 
-# count_recorded PART: count a part that an earlier run has finished for this commit as one test.
+# count_recorded PART: count the result that an earlier run recorded for this part. The whole part counts as one test.
 count_recorded() {
     if [ "$(status_of "$1")" = passed ]; then
         passed=$((passed + 1))
@@ -109,7 +110,7 @@ count_recorded() {
     fi
 }
 
-# list_omitted WHY HEADING
+# list_omitted WHY HEADING: print the tests that "omit" has noted with this reason, if any, under HEADING.
 list_omitted() {
     awk -v why="$1" -v heading="$2" '
         $1 == why && !n++ { print "\n" heading }
@@ -128,7 +129,8 @@ list_durations() {
         <<<"$durations"
 }
 
-# The clock jumps when a virtual machine resumes. Cluster time follows slowly, so it then differs from the tests' clock.
+# Warn if the system clock jumped during the run, as it does when a virtual machine resumes. Cluster time catches up only
+# slowly, so tests that compare it with the system clock can then fail.
 report_clock_jump() {
     local jump=$(($(boot_time) - first_boot_time))
     [ "${jump#-}" -le 2 ] ||
