@@ -38,7 +38,7 @@ static void write_member(const struct metric *metric, const struct node_member *
 {
     if ((metric->form == METRIC_U64 && *(const uint64_t *)value == UINT64_MAX) ||
         (metric->form == METRIC_I64 && *(const int64_t *)value == NODE_CLOCK_UNKNOWN)) {
-        return; /* Not measured yet. */
+        return; /* Omit the sample: the value has not been measured yet. */
     }
     buffer_append_format(text, "%s{member=\"%s\"", metric->name, member->name);
     if (strstr(metric->labels, "role") != NULL) {

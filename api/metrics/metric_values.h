@@ -53,7 +53,7 @@ struct metric_values {
     size_t n_archives;
     struct mirror_status mirror;
     bool is_mirror_active, is_mirror_failing;
-    uint64_t mirror_rows[4]; /* Row counts of sessions, events, items and tasks. */
+    uint64_t mirror_rows[4]; /* Mirrored rows of sessions, events, items and tasks. */
 };
 
 /* Fill @values from the process, @node and @store. @node and @store may be NULL. */
