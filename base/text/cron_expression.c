@@ -44,8 +44,9 @@ static bool is_unrestricted(struct slice word)
     return word.data[0] == '*' || word.data[0] == '?' || word.data[0] == '/';
 }
 
-/* Detect the six-word form of EventBridge, which requires "?" as the day or the weekday. If
- * seconds came first, those positions would be the hour and the month. */
+/* True if six words are in EventBridge's form, which ends with a year: the last word starts with a
+ * year, or there is a "?" where EventBridge has the day or the weekday. If seconds came first,
+ * those positions would be the hour and the month, where Quartz and Spring allow no "?". */
 static bool ends_with_year(const struct slice words[6])
 {
     struct slice last = words[5];
@@ -55,8 +56,9 @@ static bool ends_with_year(const struct slice words[6])
            (cron_take_digits(&last, &number) && number >= 1000);
 }
 
-/* Quartz and EventBridge number Sunday as 1, and always have a "?". Spring numbers it as 0, like
- * crontab; it may have a "?", but never a year. */
+/* Infer how weekdays are numbered. Quartz and EventBridge number Sunday as 1, and have "?" as the
+ * day if a weekday is given. Spring numbers Sunday as 0, like crontab; it may have that "?", but
+ * never a year. So a year or a "?" alone is ambiguous, unless there are only five words. */
 static enum cron_numbering numbering_of(const struct slice words[CRON_FIELDS], size_t n_words,
                                         bool has_year)
 {

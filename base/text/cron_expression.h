@@ -1,7 +1,7 @@
 /* Parser for cron expressions: the five fields of crontab(5), the extensions of Quartz, Spring,
- * EventBridge and Jenkins, and intervals such as "@every 90s". Expressions that these programs
- * interpret differently are rejected. base/os/cron.h computes the matching times. Pure
- * functions. */
+ * EventBridge and Jenkins, and intervals such as "@every 90s". An expression is rejected if it
+ * could come from programs that interpret it differently. base/os/cron.h computes the matching
+ * times. Pure functions. */
 #ifndef HOLDFAST_BASE_CRON_EXPRESSION_H
 #define HOLDFAST_BASE_CRON_EXPRESSION_H
 
@@ -16,7 +16,8 @@
 #define CRON_LAST_YEAR  2199u
 #define CRON_SET_WORDS  4u
 
-/* The bit in cron.nth_weekdays for the @nth (1 to 5; 0: the last) @weekday of a month. */
+/* The bit in cron.nth_weekdays for the @nth @weekday of a month. @nth is 1 to 5, or 0 for the
+ * last. */
 #define CRON_NTH_BIT(weekday, nth) (UINT64_C(1) << ((weekday)*8 + (nth)))
 
 struct cron {
@@ -25,8 +26,8 @@ struct cron {
     uint64_t minutes;
     uint32_t hours;
     uint32_t days;
-    uint32_t days_before_end; /* "L" is bit 0, and "L-3" bit 3. */
-    uint32_t workdays_near;   /* "15W" is bit 15, and "LW" bit 0. */
+    uint32_t days_before_end; /* Bit n: n days before the month's last day ("L", "L-3"). */
+    uint32_t workdays_near;   /* Bit n: the workday nearest day n ("15W"). Bit 0 is "LW". */
     uint32_t months;
     uint32_t weekdays;              /* Bit 0 is Sunday. */
     uint64_t nth_weekdays;          /* Bits from CRON_NTH_BIT(), for "mon#1" and "friL". */
@@ -44,8 +45,8 @@ struct cron {
 MUST_USE enum status cron_parse(struct slice text, struct slice name, struct cron *cron,
                                 struct error *error);
 
-/* Append a line for each part of the valid expression @text that may not do what its author
- * expects. */
+/* Append a warning line to @lines for each part of the valid expression @text that may not do
+ * what its author expects. */
 void cron_find_warnings(struct slice text, struct buffer *lines);
 
 /* If @text begins with "CRON_TZ=ZONE" or "TZ=ZONE", remove that and set @zone. */

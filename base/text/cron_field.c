@@ -93,7 +93,8 @@ static enum status take_name(struct item *item, unsigned *value)
     struct slice word = cron_take_letters(&rest);
 
     if (item->kind == CRON_WEEKDAY && word.size > 3 && (word.data[word.size - 1] | 0x20) == 'l') {
-        word.size--; /* Leave the "L" of "friL"; no weekday name ends in "l". */
+        /* In "friL", the "L" is a suffix and not part of the name: no weekday ends in "l". */
+        word.size--;
     }
     if (find_name(item->field, word, value)) {
         item->rest = slice_from(item->rest, word.size);
@@ -167,7 +168,8 @@ static enum status take_nth(struct item *item, unsigned weekday)
     return STATUS_OK;
 }
 
-/* Returns STATUS_NOT_FOUND if @value is not followed by a "W", "L" or "#" that its field allows. */
+/* Parse a "W", "L" or "#" after @value. Returns STATUS_NOT_FOUND if none that the field allows
+ * follows. */
 static enum status take_suffix(struct item *item, unsigned value)
 {
     if (item->kind == CRON_DAY && take_extended(item, "W")) {
@@ -202,7 +204,7 @@ static enum status take_last(struct item *item, struct range *range)
     return STATUS_OK;
 }
 
-/* Parse the text after "H": nothing, or a range such as "(0-7)". */
+/* Parse the text after "H" (a value chosen by hash): nothing, or a range such as "(0-7)". */
 static enum status take_hashed(struct item *item, struct range *range)
 {
     enum status status;

@@ -9,8 +9,8 @@ static bool is_short(const char *word)
     return word[0] == '-' && word[1] != '-' && word[1] != '\0';
 }
 
-/* Find the argument that getopt_long() rejected. Usually optind is already past it, but it stays
- * on a cluster of short options, like "-name", until the last letter has been processed. */
+/* Find the argument that getopt_long() rejected. Usually optind is already past it. But in a
+ * cluster of short options, like "-name", optind advances only after the last letter. */
 static const char *find_word(int argc, char **argv)
 {
     const char *last = argv[optind - 1];

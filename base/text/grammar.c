@@ -51,7 +51,8 @@ bool grammar_is_label(struct slice label)
         uint32_t c;
         size_t size = utf8_decode(label, &c);
 
-        if (size == 0 || c < 0x20 || (c >= 0x7f && c <= 0x9f)) { /* Control characters. */
+        /* Reject invalid UTF-8 and control characters. */
+        if (size == 0 || c < 0x20 || (c >= 0x7f && c <= 0x9f)) {
             return false;
         }
         label = slice_from(label, size);

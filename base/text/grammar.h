@@ -30,11 +30,12 @@ bool grammar_is_item_key(struct slice key);
 /* 1 to 128 printable ASCII characters. */
 bool grammar_is_idempotency_key(struct slice key);
 
-/* The idempotency key of a request with a token is stored as a hash, in lower-case hex digits. */
+/* The format of a hashed idempotency key: 64 lower-case hex digits. The key of an authenticated
+ * request is stored in this form. */
 #define GRAMMAR_HASHED_KEY_BYTES 64u
 bool grammar_is_hashed_key(struct slice key);
 
-/* The name of a node, a zone or an archive master key: 1 to 63 of A-Z, a-z, 0-9 and "-_.". */
+/* Names of nodes, zones and archive master keys: 1 to 63 characters from A-Z, a-z, 0-9, "-_.". */
 bool grammar_is_name(struct slice name);
 /* Like grammar_is_name(), but the first character must be a letter or digit. */
 bool grammar_is_node_name(struct slice name);

@@ -4,7 +4,8 @@
 
 #include "base/core/buffer.h"
 
-#define PERCENT_UNRESERVED "-._~" /* Unreserved besides letters and digits (section 2.3). */
+/* The characters that need no encoding, besides letters and digits (section 2.3). */
+#define PERCENT_UNRESERVED "-._~"
 
 /* Append @text to @encoded; ASCII letters, digits and @plain stay as they are. */
 void percent_encode(struct slice text, const char *plain, struct buffer *encoded);

@@ -109,7 +109,8 @@ static enum status multiply(const char *text, size_t size, uint64_t factor, uint
         *product = count * factor;
         return STATUS_OK;
     }
-    value = strtod(text, NULL) * (double)factor + 0.5; /* The cast below then rounds to nearest. */
+    /* Add 0.5, so that the cast below rounds to the nearest integer. */
+    value = strtod(text, NULL) * (double)factor + 0.5;
     if (value >= TOO_LARGE) {
         return STATUS_TOO_LARGE;
     }
@@ -164,7 +165,8 @@ enum status quantity_parse_duration(const char *text, uint64_t alone_ms, uint64_
             return STATUS_TOO_LARGE;
         }
         sum += part;
-        alone_ms = 0; /* "1h30" could mean minutes or seconds. */
+        /* Later parts need a unit, because the 30 in "1h30" could mean minutes or seconds. */
+        alone_ms = 0;
     } while (text[0] != '\0');
     *ms = sum;
     return STATUS_OK;

@@ -13,7 +13,7 @@
 #define QUANTITY_SECOND 1000ull
 #define QUANTITY_DAY    86400000ull
 
-/* For messages: "... is not a time like ...". */
+/* Examples of valid values, for error messages of the form "X is not a time like ...". */
 #define QUANTITY_TIMES "a time like 500ms, 30s, 5m, 2h or 7d"
 #define QUANTITY_SIZES "a size like 512K, 64M or 10G"
 
@@ -29,7 +29,8 @@ MUST_USE enum status quantity_parse_size(const char *text, uint64_t *bytes);
 /* Parse a whole number, such as 1000000 or 1e6. */
 MUST_USE enum status quantity_parse_count(const char *text, uint64_t *count);
 
-/* Format a value in the largest unit (up to d or P) that is exact: "30s", "256M". Returns @text. */
+/* Format a value in the largest unit that divides it exactly: "30s", "256M". The largest units
+ * are days and P (2^50 bytes). Returns @text. */
 #define QUANTITY_TEXT_BYTES 32
 char *quantity_format_duration(uint64_t ms, char text[QUANTITY_TEXT_BYTES]);
 char *quantity_format_size(uint64_t bytes, char text[QUANTITY_TEXT_BYTES]);

@@ -75,7 +75,7 @@ static const char *take_fraction(const char *text, unsigned *ms)
 /* Parse the date and the separator after it. Returns the rest of @text, or NULL on error. */
 static const char *take_date(const char *text, int64_t *midnight_s)
 {
-    /* RFC 3339; JavaScript's toUTCString() and HTTP; JavaScript's toString(). */
+    /* The date formats of RFC 3339, of HTTP and JavaScript's toUTCString(), and of toString(). */
     static const char *const formats[] = {"%Y-%m-%d", "%a, %d %b %Y", "%a %b %d %Y"};
 
     for (size_t i = 0; i < sizeof formats / sizeof *formats; i++) {

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* For messages: "... is not a time like ...". */
+/* A valid timestamp, to show as an example in error messages. */
 #define TIMESTAMP_EXAMPLE "2030-01-31T09:00:00Z"
 
 /* Parse RFC 3339 ("2030-01-31T10:00:00.5+01:00"), truncated to milliseconds since 1970. Seconds

@@ -3,7 +3,7 @@
 
 #include <strings.h>
 
-/* A link may lead to another link. */
+/* Maximum number of links to follow, as a link may lead to another link. */
 #define MAX_LINKS 8
 
 static bool find_line(struct slice index, struct slice name, struct slice *spelled,

@@ -1,5 +1,6 @@
-/* The names of all time zones, from the file tzdata.zi. It also lists the old names whose files
- * Debian 13 has moved to the package tzdata-legacy, and which browsers still report. Pure. */
+/* Looks up time zone names in the file tzdata.zi. That file also lists obsolete names, which
+ * browsers still report, but whose zone files Debian 13 has moved to the package tzdata-legacy.
+ * Pure. */
 #ifndef HOLDFAST_BASE_ZONE_INDEX_H
 #define HOLDFAST_BASE_ZONE_INDEX_H
 

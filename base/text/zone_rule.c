@@ -111,7 +111,7 @@ bool zone_rule_parse(struct slice text, struct zone_rule *rule)
     return take_change(&text, &rule->start) && take_change(&text, &rule->end) && text.size == 0;
 }
 
-/* --- Applying --- */
+/* --- Computing the UTC offset at a given time --- */
 
 static int64_t days(unsigned n)
 {
@@ -137,10 +137,12 @@ static int64_t day_of(const struct zone_change *change, int64_t year)
     return day < calendar_month_start(year, change->month + 1) ? day : day - days(7);
 }
 
-/* The latest occurrence of @change at or before @time_s. @ahead_s is the UTC offset before it. */
+/* The latest occurrence of @change at or before @time_s. @ahead_s is the UTC offset that applies
+ * before the change. */
 static int64_t last_time_of(const struct zone_change *change, int32_t ahead_s, int64_t time_s)
 {
-    int64_t year = calendar_split(time_s).year + 1; /* Next year's change may fall in December. */
+    /* Start with next year, because its change may fall in December of this year. */
+    int64_t year = calendar_split(time_s).year + 1;
     int64_t moment;
 
     do {
