@@ -31,7 +31,7 @@
 #define MOST_VALUE_BYTES (1u << 20)
 #define MOST_PORTS       7u
 #define MOST_CLIENTS     100000u
-#define MOST_CONNECTIONS 100u /* Further clients share them, as in etcd's own benchmark. */
+#define MOST_CONNECTIONS 100u /* More clients share connections, as in etcd's own benchmark. */
 #define READ_BYTES       65536u
 #define EVENTS           64
 #define LIMIT_MS         10000

@@ -1,4 +1,4 @@
-/* One node of a minimal three-node cluster, which shows tools/bench-compare the cost of the
+/* One node of a minimal three-node cluster, with which tools/bench-compare measures the cost of the
  * machine's network and disk alone. A write goes to the leader, and is acknowledged when two of the
  * three nodes have it on disk. Any other request gets a response immediately. There is no state, no
  * validation and no failover, and all responses are the same.
@@ -43,15 +43,15 @@ struct head {
     uint32_t size;
 };
 
-/* In arrays by node, index 0 is this node. On a follower, index 1 is the leader. */
+/* In the arrays of size NODES, index 0 is this node. On a follower, index 1 is the leader. */
 static bool is_leader;
 static int peers[NODES] = {-1, -1, -1};
 static int events;
 static struct buffer inputs[MOST_DESCRIPTORS];
 static struct buffer waiting;      /* Descriptors of the clients with unacknowledged writes. */
 static struct buffer gathered;     /* Writes not yet forwarded or proposed. */
-static uint32_t n_gathered[NODES]; /* Writes in "gathered", by the node that received them. */
-static uint32_t n_proposed[NODES]; /* Writes in the entry in flight, likewise by node. */
+static uint32_t n_gathered[NODES]; /* Number of writes in "gathered", per receiving node. */
+static uint32_t n_proposed[NODES]; /* Number of writes in the last entry, per receiving node. */
 static uint32_t last_index;
 static unsigned n_copies = MAJORITY; /* Nodes that have stored the last entry. */
 static int log_fd;

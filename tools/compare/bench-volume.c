@@ -20,10 +20,11 @@
 
 #define MS_NS     1000000U
 #define SECOND_NS 1000000000U
-/* An idle volume accumulates up to this much budget, which also compensates for oversleeping. */
+/* Budget that was unused for up to this long can still be spent. This also makes up for sleeps that
+ * last longer than requested. */
 #define CREDIT_NS (5ULL * MS_NS)
 
-/* A rate limit. The budget has been used up to the time spent_ns. */
+/* A rate limit. Each request advances spent_ns by its cost, and sleeps until about that time. */
 struct limit {
     uint64_t per_s;
     uint64_t spent_ns;

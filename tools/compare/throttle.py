@@ -15,13 +15,13 @@ import time
 from contextlib import ExitStack
 
 INTERVAL_S = 0.01
-SAVED_S = 0.2  # An idle process accumulates credit for at most this long.
+SAVED_S = 0.2  # A process may save up its unused CPU share for at most this long.
 
 
 class Process:
     def __init__(self, pid: int, share: float) -> None:
         self._descriptor = os.pidfd_open(pid)  # Unlike a pid, a pidfd is never reused.
-        self._clock = (~pid << 3) | 2  # What clock_getcpuclockid() returns on Linux.
+        self._clock = (~pid << 3) | 2  # The process's CPU clock id, as in clock_getcpuclockid().
         self._share = share
         self._credit = 0.0
         self._is_stopped = False
