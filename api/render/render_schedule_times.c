@@ -4,8 +4,8 @@
 #include "base/core/limits.h"
 #include "base/os/cron.h"
 
-/* Get the schedule's next run time, with the statuses of cron_next(). It is computed here if the
- * row has none, which is the case while it is paused or until the leader has stored one. */
+/* Get the schedule's next run time. If @row has none, because the schedule is paused or the
+ * leader has not stored one yet, compute it from @now_ms. Returns the statuses of cron_next(). */
 static enum status find_next(const struct schedule_row *row, uint64_t now_ms, uint64_t *next_ms)
 {
     struct cron cron;

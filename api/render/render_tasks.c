@@ -235,7 +235,7 @@ void render_schedule(struct buffer *text, const struct schedule_row *row, uint64
     buffer_append_byte(text, '}');
 }
 
-/* --- Results --- */
+/* --- Results of bulk actions, polls and task creation --- */
 
 uint64_t render_bulk_hash(struct slice agent_id, enum bulk_action action, enum task_status status)
 {

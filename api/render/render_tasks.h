@@ -10,15 +10,15 @@
 void render_agent(struct buffer *text, const struct agent_row *row,
                   const struct agent_counts *counts, unsigned level);
 void render_instance(struct buffer *text, const struct instance_row *row);
-/* If @values is NULL, only the row's fields are rendered. @level is as in render_agent(). */
+/* If @values is NULL, the payload, progress, result and attempt history are omitted. So are JSON
+ * members that require a feature level above @level. */
 void render_task(struct buffer *text, const struct task_row *row, const struct task_values *values,
                  unsigned level);
 void render_step(struct buffer *text, const struct step_row *row, bool with_value);
 /* Render the short form of a task that event streams use for status updates. */
 void render_task_status(struct buffer *text, const struct task_row *row);
 
-/* If the leader has not stored the next run time yet, it is computed from @now_ms, which comes
- * from api_schedule_time_ms(). */
+/* If @row has no next run time, it is computed from @now_ms; pass api_schedule_time_ms(). */
 void render_schedule(struct buffer *text, const struct schedule_row *row, uint64_t now_ms);
 
 /* Render the result of a bulk task action. Its cursor carries render_bulk_hash() of the request. */

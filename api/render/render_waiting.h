@@ -1,5 +1,6 @@
-/* Renders tasks, agents and instances as JSON, with the members that are computed at read time.
- * Members above the feature level are omitted, so clients can tell which requests are accepted. */
+/* Renders tasks, agents and instances as JSON, including the fields that are computed at read time.
+ * Fields that need a higher feature level than the cluster's are omitted. Their absence tells
+ * clients that the cluster does not accept the corresponding requests yet. */
 #ifndef HOLDFAST_API_RENDER_WAITING_H
 #define HOLDFAST_API_RENDER_WAITING_H
 
