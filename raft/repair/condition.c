@@ -132,7 +132,8 @@ enum fork_verdict condition_judge_forks(const struct condition_exchange *conditi
     return fork_judge(forks, n, voters.n, now_ms);
 }
 
-/* @peer has another history, so discard the term and the sighting from its first frame. */
+/* @peer has a conflicting history, so discard what its first frame reported: its term, and how far
+ * it had seen this node's log reach. */
 static void begin_conflict(struct condition_exchange *condition, struct known_peer *peer)
 {
     log_error("raft", "a member has committed another history than this node member=%s",
@@ -158,8 +159,8 @@ static void compare_histories(struct condition_exchange *condition, struct known
 
 /* --- Sending and receiving frames --- */
 
-/* Send the condition frame to @peer. kept_index stays 0 until the peer's first frame has arrived,
- * so that the sighting in that frame covers only earlier runs of this node. */
+/* Send the condition frame to @peer. kept_index stays 0 until the peer's first frame has arrived.
+ * That frame then reports how far this node's log reached in earlier runs, and not in this one. */
 static void tell(struct condition_exchange *condition, struct known_peer *peer, uint64_t now_ms)
 {
     const bool has_history = peer->level >= FEATURE_LEVEL_REPAIR &&
@@ -321,7 +322,7 @@ bool condition_allows_peer(struct condition_exchange *condition, uint64_t peer, 
     return known->is_cleared && !fork_is_conflict(&known->fork, now_ms);
 }
 
-/* --- Sightings --- */
+/* --- The highest log index seen on each member (raft/seen) --- */
 
 void condition_sightings(const struct condition_exchange *condition, struct sightings *sightings)
 {
@@ -337,7 +338,7 @@ void condition_sightings(const struct condition_exchange *condition, struct sigh
     }
 }
 
-/* The file contains pairs of a member id and an index. From feature level 6 on, the pairs are
+/* raft/seen contains pairs of a member id and an index. From feature level 6 on, the pairs are
  * followed by the id 0 and the index and term of sightings->kept. */
 void condition_encode_sightings(const struct sightings *sightings, struct buffer *record)
 {

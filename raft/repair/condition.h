@@ -3,7 +3,8 @@
  * feed doubt.h and fork.h, and let a leader detect that a member has lost entries.
  *
  * Each member reports its highest index that is both committed and persisted. The others remember
- * that index (a "sighting") and send it back. Two nodes exchange no votes until they have done so.
+ * that index (a "sighting") and send it back, so that the member can detect a loss of entries. A
+ * node exchanges no votes with a peer until that peer has sent its sighting.
  *
  * Runs on the consensus thread, or in the simulator. */
 #ifndef HOLDFAST_RAFT_CONDITION_H
@@ -16,7 +17,8 @@
 
 /* The highest committed and persisted log index that each node is known to have reached. */
 struct sightings {
-    struct seam_entry kept; /* This node's own seam_kept(), from feature level 6 on. */
+    /* This node's newest committed and persisted entry (seam_kept()), from feature level 6 on. */
+    struct seam_entry kept;
     unsigned n;
     struct {
         uint64_t id;
@@ -56,7 +58,8 @@ struct condition_exchange {
     unsigned level; /* The cluster's feature level. */
     struct condition_voters old_voters;
     struct error postponed; /* Damage that is not marked on disk yet; STATUS_OK if there is none. */
-    char damage[MEMBER_CAUSE_BYTES + 1]; /* Why data is set aside; "" if no data is. */
+    /* The damage for which data was moved to set-aside/; "" if there is none. */
+    char damage[MEMBER_CAUSE_BYTES + 1];
     struct known_peers peers;
 };
 

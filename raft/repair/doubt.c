@@ -83,8 +83,8 @@ void doubt_hear_status(struct doubt *doubt, const struct known_peer *peer,
     }
 }
 
-/* True if @peer has seen this node's log reach an index beyond its end at startup, and the node has
- * not caught up to that index since. */
+/* True if @peer's report shows that this node has lost entries: the peer saw a higher index than
+ * this node's log had at startup, and this node has not caught up to that index since. */
 static bool is_witness(const struct doubt *doubt, const struct known_peer *peer)
 {
     struct seam_view view;
@@ -155,8 +155,8 @@ static bool knows_later_term(const struct doubt *doubt, uint64_t term)
     return false;
 }
 
-/* Checks the commit index as well as the persisted index, because only a follower's committed
- * entries are known to match the leader's. */
+/* True if this node has the leader's entries through target_index. They must be committed as well
+ * as persisted, because only a follower's committed entries are known to match the leader's. */
 static bool has_caught_up(const struct doubt *doubt)
 {
     const struct seam_view *view = doubt->options.view;
@@ -169,10 +169,12 @@ static bool has_caught_up(const struct doubt *doubt)
            view->stored_index >= doubt->target_index;
 }
 
-/* Return how long the doubt lasts without a leader. If this node lacks a membership change, it
- * could form a majority of the old voters against the only complete log, so the node with that log
- * gets time to win first. The wait is limited unless the change is known to be committed, because
- * an uncommitted change may leave no such candidate, for example if it demotes its only holder. */
+/* Return how long the doubt lasts without a leader.
+ *
+ * Wait longer if another voter has a newer configuration, so that it can win the election first.
+ * Otherwise this node could form a majority of the old voters, and outvote the only complete log.
+ * Wait forever only if that configuration is known to be committed. An uncommitted one may leave no
+ * node that can win, for example if it demotes the only node that has it. */
 static uint64_t leaderless_limit_ms(const struct doubt *doubt)
 {
     const uint64_t own_index = doubt->options.view->configuration_index;
@@ -224,9 +226,10 @@ void doubt_tick(struct doubt *doubt, uint64_t now_ms)
 
 /* --- Elections --- */
 
-/* True if @ballot is safe according to @voter's reports. Any committed entry that this node has
- * lost is in another voter's log, and any vote that it has forgotten was in a term that another
- * voter knows. A voter's reports from before its repair still count, as if it had stopped. */
+/* True if the candidate's log is as new as @voter's, and its term is higher than @voter's first
+ * reported term. If that holds for all other voters, voting is safe: one of them has each committed
+ * entry that this node has lost, and knows the term of each vote that it has forgotten. For a voter
+ * under repair, the last report before the repair is used. */
 static bool is_safe_with(const struct doubt *doubt, const struct known_peer *voter,
                          const struct seam_ballot *ballot)
 {
@@ -262,5 +265,6 @@ bool doubt_allows(struct doubt *doubt, const struct seam_ballot *ballot)
             return false;
         }
     }
-    return roster->own_role != NODE_ROLE_NONE; /* Without a role, the voters are unknown. */
+    /* A node that does not know its own role does not know the voters either, and must not vote. */
+    return roster->own_role != NODE_ROLE_NONE;
 }

@@ -1,16 +1,16 @@
 /* Raft assumes that a node never loses an acknowledged entry. A node that may have lost one is
  * "in doubt": it accepts entries, but does not help to elect a leader that could lack them.
  *
- * Doubt begins at startup (raft/log/log_end.h), or when another member has seen this node's log
- * reach an index beyond its end at startup (condition.h).
+ * Doubt begins if the log check at startup suspects a loss (raft/log/log_end.h), or if another
+ * member has seen a higher index than this node's log had at startup (condition.h).
  *
  * Doubt ends when the node has persisted all entries that a leader had when the two connected.
  * Without a leader, these rules apply:
  *
  * - Once all voters have reported, the node votes for a candidate whose log is as new as theirs.
  * - After DOUBT_LEADERLESS_MS with all voters connected, the doubt ends.
- * - If a voter has a newer configuration, there may be voters that this node does not know. It then
- *   votes as above only after DOUBT_LEADERLESS_MS. The doubt ends after DOUBT_MISSED_CHANGE_MS,
+ * - If a voter has a newer configuration, there may be voters that this node does not know. This
+ *   node then votes only after DOUBT_LEADERLESS_MS. The doubt ends after DOUBT_MISSED_CHANGE_MS,
  *   unless that configuration is known to be committed.
  *
  * These rules do not apply while this node is under repair. A voter under repair counts as absent.
@@ -32,7 +32,8 @@ struct doubt_options {
     struct roster *roster;
     struct known_peers *peers;
     void *data;
-    /* Doubt has begun for @reason, or ended if @reason is NULL. Persist this before returning. */
+    /* Called when doubt begins, or with a NULL @reason when it ends. The callback must persist the
+     * change before it returns. */
     void (*on_change)(void *data, const char *reason);
 };
 
@@ -41,14 +42,15 @@ struct doubt {
     struct doubt_options options;
     char reason[MEMBER_CAUSE_BYTES + 1]; /* "" if the node is not in doubt. */
     bool is_refilling;
-    uint64_t witness;      /* The peer whose sighting caused the doubt; 0 if there is none. */
+    uint64_t witness;      /* The peer whose report of a longer log caused the doubt, or 0. */
     uint64_t whole_index;  /* target_index when the node last caught up with a leader. */
     uint64_t target_id;    /* The leader to catch up with. */
     uint64_t target_term;  /* That leader's term; 0 if there is no target yet. */
-    uint64_t target_index; /* That leader's last log index when the two connected. */
+    uint64_t target_index; /* The last log index in that leader's first status of the term. */
     /* Since when all voters have been connected without a leader; 0 if that is not the case. */
     uint64_t leaderless_since_ms;
-    /* The time since leaderless_since_ms has reached DOUBT_LEADERLESS_MS. */
+    /* True after DOUBT_LEADERLESS_MS without a leader: a voter's newer configuration then no longer
+     * keeps this node from voting. */
     bool accepts_newer_members;
 };
 
@@ -64,15 +66,16 @@ bool doubt_is_refilling(const struct doubt *doubt);
 /* True while this node refills its log, or waits for a replacement of its damaged state. */
 bool doubt_is_repairing(const struct doubt *doubt);
 
-/* Call after @peer's first condition frame. Begins a doubt if the peer has seen a longer log. */
+/* Call after @peer's first condition frame. Begins a doubt if the peer has seen this node's log
+ * reach further than it did at startup. */
 void doubt_compare_with_start(struct doubt *doubt, const struct known_peer *peer);
 
 /* Handle a peer's status. A leader's first status in a term sets the index to catch up to. */
 void doubt_hear_status(struct doubt *doubt, const struct known_peer *peer,
                        const struct frame_status *status);
 
-/* Call when @peer has another history, after clearing its sighting. If that sighting caused the
- * doubt and no other peer confirms it, the doubt ends. */
+/* Call when @peer has a conflicting history, after clearing its first_seen_index. If that index
+ * caused the doubt, and no other peer has seen a longer log, the doubt ends. */
 void doubt_disregard(struct doubt *doubt, const struct known_peer *peer);
 
 void doubt_tick(struct doubt *doubt, uint64_t now_ms);

@@ -1,6 +1,6 @@
-/* Finds members whose committed history differs from this node's, and decides whether this node is
- * in the minority. README.md has the rules. condition.h exchanges the frames, and keeps one
- * struct fork for each peer. No I/O. */
+/* Tracks conflicts with members whose committed history differs from this node's, and decides
+ * whether this node is in the minority. README.md has the rules. condition.h compares the
+ * histories, and keeps one struct fork for each peer. No I/O. */
 #ifndef HOLDFAST_RAFT_FORK_H
 #define HOLDFAST_RAFT_FORK_H
 
@@ -15,7 +15,7 @@ struct fork {
     uint64_t told_ms;  /* When the peer's latest frame arrived, if it reported a contradiction. */
     uint64_t since_ms; /* When the conflict began. */
     bool is_outvoted;  /* The peer is itself in conflict with a majority of the voters. */
-    bool has_diverged; /* A conflict existed at the last update. Does not expire with time. */
+    bool has_diverged; /* A conflict existed at the last fork_find() or fork_hear() call. */
 };
 
 /* Record that this node has found a contradiction. Returns true if this begins a conflict. */
@@ -36,12 +36,13 @@ bool fork_is_conflict(const struct fork *fork, uint64_t now_ms);
 enum fork_verdict {
     FORK_STAYS,
     FORK_OUTVOTED, /* A majority of the voters has another history. */
-    /* A majority that is not itself outvoted has had another history for FORK_STOP_MS. */
+    /* A majority of the voters has had another history for FORK_STOP_MS, not counting voters that
+     * are outvoted themselves. This node must stop. */
     FORK_STOPS,
 };
 
-/* Decide whether this node must stop. @voters has the forks of the @n other voters that are known.
- * @n_voters is the total number of voters. */
+/* Decide whether this node must stop. @voters has the conflict state of the @n other voters that
+ * this node has a record of. @n_voters is the total number of voters. */
 enum fork_verdict fork_judge(const struct fork *const voters[], unsigned n, unsigned n_voters,
                              uint64_t now_ms);
 

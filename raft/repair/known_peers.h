@@ -10,16 +10,17 @@
 struct known_peer {
     uint64_t id; /* 0 if the slot is unused. */
     uint64_t seen_index;
-    bool is_cleared; /* The peer has sent its sighting of this node, or its version cannot. */
-    unsigned level;  /* The feature level that the peer supports; 0 while disconnected. */
-    bool was_told;   /* This node has sent a condition frame on the current connection. */
+    /* The peer has sent a condition frame, or its version has none. Required to exchange votes. */
+    bool is_cleared;
+    unsigned level; /* The feature level that the peer supports; 0 while disconnected. */
+    bool was_told;  /* This node has sent a condition frame on the current connection. */
     /* The following fields come from the peer's frames since this process started. */
     bool was_heard;
     uint64_t first_term;
     /* The highest log index that the peer saw this node reach in earlier runs. */
     uint64_t first_seen_index;
     struct fork fork;
-    struct frame_condition last;  /* The peer's latest frame, with an empty cause. */
+    struct frame_condition last;  /* The peer's latest frame, without its @cause text. */
     bool was_whole;               /* The peer has sent a frame while not under repair. */
     struct frame_condition whole; /* The latest frame sent while not under repair. */
     struct member_trouble trouble;
@@ -40,8 +41,8 @@ struct known_peer *known_peers_get(struct known_peers *peers, struct roster *ros
 /* Reset the per-connection fields of peer @id, which may reconnect with an older version. */
 void known_peers_disconnect(struct known_peers *peers, uint64_t id);
 
-/* True if @peer is repairing its log or state. Its log then either does not show what it has
- * acknowledged, or the peer cannot be elected with it. */
+/* True if @peer is repairing its log or state, so that its reported log must not be relied on. A
+ * refilled log may lack acknowledged entries, and a peer without its state cannot be elected. */
 bool known_peer_is_under_repair(const struct known_peer *peer);
 
 #endif

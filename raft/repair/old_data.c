@@ -22,8 +22,8 @@ struct old_data {
     struct log_reminder reminder;
 };
 
-/* Set progress->needs_space. The first check after a new state begins to arrive also requires room
- * for that state, which will be about as large as the old one. */
+/* Set progress->needs_space if less than twice the floor is free. The first check during a state
+ * transfer also requires room for the new state, which will be about as large as the old one. */
 static enum status check_space(struct old_data *old, const struct set_aside *aside,
                                struct plan_progress *progress, struct error *error)
 {

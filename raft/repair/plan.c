@@ -28,8 +28,9 @@ static const char *judge_marks(const struct plan_facts *facts)
                : NULL;
 }
 
-/* Only a leader can refill the log, and this node cannot help to elect one. The node also needs its
- * persisted term, or it could mistake a deposed leader's log for the complete log. */
+/* A log repair needs the other voters to be a majority, because only a leader can refill the log,
+ * and this node cannot vote meanwhile. It also needs this node's persisted term, or the node could
+ * mistake a deposed leader's log for the complete log. */
 static const char *judge_log(const struct plan_facts *facts)
 {
     if (facts->n_other_voters <= facts->n_voters / 2) {

@@ -13,7 +13,7 @@ enum set_aside_stage {
     SET_ASIDE_FOREIGN,  /* An operator, not a repair, has created set-aside/. */
     SET_ASIDE_MOVING,   /* A move to or from set-aside/ was interrupted. */
     SET_ASIDE_WAITING,  /* The state or log in set-aside/ has no replacement yet. */
-    SET_ASIDE_REPLACED, /* Since the move, the node has been ready and not in doubt. */
+    SET_ASIDE_REPLACED, /* The repair is complete: the node became ready and not in doubt. */
 };
 
 struct plan_facts {
@@ -50,7 +50,7 @@ enum plan_action {
 };
 
 /* Choose the next action at startup. After PLAN_SET_ASIDE or PLAN_MOVE_BACK, call again with the
- * new facts. With PLAN_REFUSE, *@why_not completes "it cannot repair itself, because". */
+ * new facts. With PLAN_REFUSE, *@why_not is set to the reason, a clause that follows "because". */
 enum plan_action plan_start(const struct plan_facts *facts, const char **why_not);
 
 /* The repair progress of a running node that has set data aside. */

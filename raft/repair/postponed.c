@@ -10,15 +10,16 @@ static bool is_well(const struct roster *roster, const struct roster_peer *peer,
            !peer->is_in_doubt;
 }
 
-/* True until @peer has reported for POSTPONED_SETTLE_MS that it has its state, because after a
- * restart with a new state it may need a newer one. The time that its restart takes does not count,
- * nor does the time before this node's own restart. */
+/* True until @peer has reported for POSTPONED_SETTLE_MS that it has its state. This node must wait
+ * that long, because a peer that restarts with a received state may soon need a newer one. The wait
+ * starts at the first such report, so a slow restart of either node does not shorten it. */
 static bool is_settling(const struct roster_peer *peer, uint64_t now_ms)
 {
     return peer->unsettled_ms != 0 && now_ms - peer->unsettled_ms < POSTPONED_SETTLE_MS;
 }
 
-/* The leader also checks the voters' health, but its response may be stale when it arrives. */
+/* Decide whether this node may stop for its repair. The voters' health is checked here although the
+ * leader checks it too, because the leader's permission may be stale when it arrives. */
 enum postponed_step postponed_next(const struct roster *roster, uint64_t now_ms)
 {
     uint64_t voters[LIMIT_MEMBERS];

@@ -5,7 +5,7 @@
 
 #include "raft/protocols/roster.h"
 
-/* How long every member must have reported that it has its state before this node may stop. */
+/* Before this node stops, every other member must have reported having its state for this long. */
 #define POSTPONED_SETTLE_MS 3000U
 
 enum postponed_step {

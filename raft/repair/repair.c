@@ -143,8 +143,8 @@ static bool may_have_received(const char *directory)
 
 /* --- Gathering facts --- */
 
-/* Check the free space, and whether the damaged part can be moved. Moving a symlink or mount point
- * would also take away the location that the new data needs. */
+/* Check the free space, and whether the damaged part can be moved. A symlink or mount point cannot
+ * be moved aside, because the new data must be stored on the same volume as the old. */
 static enum status look_at_disk(struct findings *found, struct error *error)
 {
     const char *directory = found->options->directory;
@@ -248,7 +248,8 @@ static enum status gather(struct findings *found, struct error *error)
                : status;
 }
 
-/* Call after gather(), with the directory locked. Opens the state only if the plan needs it. */
+/* Add the facts that require opening the state, if the plan depends on them. Call after gather(),
+ * with the directory locked. */
 static enum status gather_from_state(struct findings *found, struct error *error)
 {
     const char *directory = found->options->directory;
@@ -290,7 +291,8 @@ bool repair_is_next(const struct repair_options *options, const struct data_mark
 
 /* --- Carrying out the plan --- */
 
-/* Persist the doubt before changing anything else, so that no later vote depends on the log. */
+/* Write the file "doubt" before any other change, so that this node cannot vote with an incomplete
+ * log, even after a crash. */
 static enum status begin_log_repair(const struct findings *found, struct error *error)
 {
     const char *directory = found->options->directory;

@@ -1,8 +1,9 @@
 /* Prepares a data directory for the start of its node: gathers the facts for plan.h, and carries
  * out the resulting action. README.md has the design.
  *
- * A process that finds damage only marks the directory and restarts itself. All other steps run at
- * startup, and can be repeated after a crash at any point. The functions block on disk I/O. */
+ * A process that finds damage only marks the directory and restarts itself. The damaged part is
+ * moved aside at startup, in steps that can be repeated after a crash. The functions block on disk
+ * I/O. */
 #ifndef HOLDFAST_RAFT_REPAIR_H
 #define HOLDFAST_RAFT_REPAIR_H
 
@@ -10,8 +11,8 @@
 
 #include "raft/model/data_directory.h"
 
-/* Free space that a repair needs for log segments (raft/log/disk.c), because the log is opened
- * before any old data may be deleted. */
+/* Free space that a repair needs for new log segments (raft/log/disk.c). Deleting the damaged data
+ * cannot provide it, because the log is opened before that is allowed. */
 #define REPAIR_FREE_BYTES (UINT64_C(96) << 20)
 
 struct repair_options {

@@ -85,7 +85,7 @@ static int is_entry(const struct dirent *entry)
     return strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0;
 }
 
-/* Select the files in raft/ to set aside. The files with the term, vote and sightings stay. */
+/* Select the files in raft/ to set aside: all except the term and vote, and raft/seen. */
 static int is_of_log(const struct dirent *entry)
 {
     static const char *const kept[] = {"promise", "metadata1", "metadata2", "seen"};
@@ -186,7 +186,7 @@ static enum status move_log(const char *directory, struct error *error)
                                : status;
 }
 
-/* Also removes the marker "diverged", because the damage explains why the state differed. */
+/* Move the state aside. Also remove the marker "diverged": the damage explains that divergence. */
 static enum status move_state(const char *directory, struct error *error)
 {
     enum status status = file_tree_remove(directory, "/" IDENTITY_DIVERGED, error);
@@ -273,8 +273,8 @@ enum status set_aside_undo(const char *directory, const struct set_aside *aside,
 
 /* --- Deleting --- */
 
-/* The marker's mtime holds the cluster time, and is synced before the marker gets its final name.
- * An mtime from the local clock could make the old data expire immediately. */
+/* Create the marker "replaced", whose mtime stores the cluster time. The mtime is set and synced
+ * before the rename, because one from the local clock could make the old data expire at once. */
 enum status set_aside_note_replaced(const char *directory, const struct set_aside *aside,
                                     uint64_t time_ms, struct error *error)
 {
@@ -316,7 +316,8 @@ enum status set_aside_delete_data(const char *directory, bool *had_data, struct 
     return status;
 }
 
-/* Uses the absolute difference: release 0.5.0 stored wall-clock time, which may be far ahead. */
+/* A replaced_ms that is a day in the future also counts as due, because release 0.5.0 stored
+ * wall-clock time, which may be far ahead of cluster time. */
 bool set_aside_is_due(const struct set_aside *aside, uint64_t time_ms)
 {
     const uint64_t then_ms = aside->replaced_ms;

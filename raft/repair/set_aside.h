@@ -44,7 +44,8 @@ MUST_USE enum status set_aside_note_replaced(const char *directory, const struct
 /* Delete the old data, but keep the marker files. *@had_data is true if there was any data. */
 MUST_USE enum status set_aside_delete_data(const char *directory, bool *had_data,
                                            struct error *error);
-/* Remove set-aside/ (step 3), and check whether that is due at cluster time @time_ms. */
+/* set_aside_remove() removes set-aside/ (step 3). set_aside_is_due() returns true if it should be
+ * removed at cluster time @time_ms. */
 MUST_USE enum status set_aside_remove(const char *directory, struct error *error);
 bool set_aside_is_due(const struct set_aside *aside, uint64_t time_ms);
 /* Delete set-aside.old, which an interrupted set_aside_remove() may have left. */
