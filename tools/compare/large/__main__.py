@@ -1,4 +1,4 @@
-"""Runs the rounds of `tools/bench-compare large`, which documents and checks the arguments."""
+"""Entry point of `tools/bench-compare large`. That script documents and checks the arguments."""
 
 import argparse
 import signal
@@ -16,7 +16,8 @@ from .table import Table, say
 from .volume import Volume, make_mounts_private
 
 SPARE_VOLUME_BYTES = 16 << 30  # Room for logs, and for the data that the chat turns add.
-SEPARATE_PARTS = "variants", "aging", "pull", "prepared"  # Each has its own state and table.
+# Each of these parts fills its own data and prints its own table. The other parts share both.
+SEPARATE_PARTS = "variants", "aging", "pull", "prepared"
 
 COMPARISON_NOTES = """\
 One server each, with the same sessions and events. Every measurement starts with an empty page
@@ -166,7 +167,7 @@ def finishing_figures(job: Job) -> dict[str, float]:
 
 
 def compare_prepared_builds(model: Model, options: argparse.Namespace) -> None:
-    """Both builds finish the same prepared restore, from an archive that the earlier one wrote."""
+    """Times both builds on the same prepared restore. The earlier build writes the archive."""
     table, earlier = Table(), Path(options.earlier)
     say("filling")
     node = Holdfast(model, options.size, earlier=earlier)

@@ -35,9 +35,10 @@ def _find_parent(name_1: str, name_2: str) -> tuple[Path, int]:
     own = {controllers: path.lstrip("/") for _, controllers, path in lines}
     if name_1 in own:
         directory = TOP / name_1 / own[name_1]
-        # In a container, the root directory is the container's own group.
+        # In a container, that directory may not exist: the root is then the process's own group.
         return directory if directory.exists() else TOP / name_1, 1
-    # In version 2, a group with processes cannot enable controllers for children. Try its parent.
+    # In cgroup v2, a group that contains processes cannot enable controllers for its children. So
+    # try the parent of this process's group too.
     directory = TOP / own.get("", "")
     for candidate in (directory, directory.parent):
         control = candidate / "cgroup.subtree_control"
@@ -51,7 +52,7 @@ class Group:
 
     def __init__(self, name: str, memory_bytes: int, disk: Disk | None = None) -> None:
         self._name = f"holdfast-{os.getpid()}-{name}"
-        self._directories: list[Path] = []  # In version 1, one for each controller.
+        self._directories: list[Path] = []  # In cgroup v1, one directory for each controller.
         try:
             self._limit_memory(memory_bytes)
             if disk is not None and (disk.iops or disk.bytes_per_s):
@@ -108,7 +109,8 @@ class Group:
 def evict(directory: Path) -> None:
     """Drop the files of stopped servers from the page cache.
 
-    A page counts against the group that read it first, so other groups would get it for free.
+    A cached page is charged to the cgroup that read it first. A server in another cgroup could
+    otherwise use the page without it counting against its memory limit.
     """
     for path in filter(Path.is_file, directory.rglob("*")):
         with path.open("rb") as file:

@@ -11,12 +11,13 @@ from pathlib import Path
 from .api import NAMESPACE, Api, Busy
 from .programs import Failed, run
 
-# As in tools/bench/bench_chat.c.
+# These three values match those in tools/bench/bench_chat.c.
 QUESTION_BYTES = 200
 ANSWER_BYTES = 2048
 ACTIVE_SESSIONS = 20000
 
-# With this few active sessions, a fill writes a third less to disk, but scatters its pages less.
+# A faster alternative to ACTIVE_SESSIONS: filling writes a third less to disk. The drawback is
+# that the state's pages are less scattered.
 FEW_ACTIVE_SESSIONS = 2000
 
 # A batch appends two turns to each of its sessions, so a session gets ten turns on average.
@@ -33,7 +34,7 @@ def _splitmix64(n: int) -> int:
 
 
 def _session_id(number: int) -> str:
-    """The id that holdfast-bench gives this session, so that its turns continue the history."""
+    """Returns holdfast-bench's id for this session, so that its load continues these sessions."""
     seed = 2 * (1_000_000 + number)
     time_ms = 1_700_000_000_000 + 10 * number
     high = time_ms << 16 | 0x7000 | _splitmix64(seed) >> 48 & 0xFFF
@@ -41,7 +42,7 @@ def _session_id(number: int) -> str:
 
 
 class History:
-    """An endless, deterministic sequence of batches for a given number of active sessions."""
+    """Deterministically generates batches of events for new sessions and recent (active) ones."""
 
     def __init__(self, build: Path, n_active: int = ACTIVE_SESSIONS) -> None:
         self.text = run([build / "holdfast-bench", "--print-text"]).strip()
@@ -115,7 +116,10 @@ def fill(api: Api, history: History, size_bytes: int) -> None:
 
 
 def _wait_until_purged(api: Api) -> None:
-    """Waits until the log stops growing. Without clients, only maintenance adds entries."""
+    """Waits until the expired sessions are purged, which is when the Raft log stops growing.
+
+    No client is writing, so only maintenance adds log entries.
+    """
     previous = None
     while (index := api.get("/v1/cluster")["applied_index"]) != previous:
         previous = index
@@ -123,7 +127,7 @@ def _wait_until_purged(api: Api) -> None:
 
 
 def age(api: Api, history: History) -> None:
-    """Three times, let a tenth of the sessions expire, and write new ones into their pages."""
+    """Fragment the state: three times, expire a tenth of the sessions and add as many new ones."""
     n_sessions = len(history.ids)
     n_batches = n_sessions // 10 // BATCH_NEW_SESSIONS
     finished = history.ids[: history.n_finished()]

@@ -1,4 +1,4 @@
-"""The measurements of one Holdfast node. Each starts the node with an empty page cache."""
+"""The measurements of Holdfast. Each starts its nodes with an empty page cache."""
 
 import contextlib
 import copy
@@ -31,7 +31,8 @@ from .pull import Pull
 from .table import say
 from .turns import Round, steady_rounds
 
-REPLAYED_TURNS_PER_S = 2000  # The rate at which the turns for a later replay are written.
+# The rate at which prepare_and_continue() writes the chat turns that a restore later replays.
+REPLAYED_TURNS_PER_S = 2000
 
 
 class Node:
@@ -53,7 +54,7 @@ class Node:
     def running(
         self, group: Group | None, *flags: str, stop: signal.Signals = signal.SIGINT
     ) -> contextlib.AbstractContextManager[None]:
-        """Runs the node during the block. Without a group, it has no resource limits."""
+        """Runs the node during the block. Without a cgroup, it has no memory limit."""
         rate = self._model.transfer_rate if group else "2G"
         settings = [*self.identity, "--archive-local-space=0", f"--transfer-rate={rate}", *flags]
         command: Command = [self._build / "holdfastd", *settings]
@@ -67,7 +68,7 @@ class Holdfast:
     def __init__(
         self, model: Model, size_bytes: int, *, is_aged: bool = False, earlier: Path | None = None
     ) -> None:
-        """Store the history and make the first full backup, without limits."""
+        """Fill a node with chats and make its first full backup, without disk or memory limits."""
         self.title = "earlier" if earlier else "Holdfast"
         self._model = model
         self._build = earlier or model.build
@@ -139,7 +140,7 @@ class Holdfast:
 
     def backup(self) -> Job:
         with self.cold_server():
-            # An unchanged state would need no new backup.
+            # Change the state first, because an unchanged state would need no new backup.
             self._node.api.request("PUT", f"{NAMESPACE}/items/changed", str(time.time()))
             with measured(self._first) as job:
                 self._node.administer("archive", "now")
@@ -165,7 +166,7 @@ class Holdfast:
         return job
 
     def prepare_and_continue(self, n_turns: int) -> int:
-        """Prepare a restore, then archive about `n_turns` turns. Return the actual number."""
+        """Prepare a restore, then write and archive about `n_turns` turns. Return their count."""
         node, program = self._node, self._build / "holdfast"
         run([program, "restore", self._url, f"--data-dir={self._prepared}", "--prepare"])
         fulls = set(node.directory.glob("archive/*/*/full/*"))
@@ -211,7 +212,7 @@ class Holdfast:
         return latencies_ms
 
     def reads(self) -> tuple[Load, Load]:
-        """Measures reads of random histories, and concurrent reads of one cached item."""
+        """Measures reads of random sessions' events, and concurrent reads of one cached item."""
         pace = [f"--connections={CACHED_CLIENTS}", f"--rate={CACHED_READS_PER_S}"]
         with self.cold_server(), ThreadPoolExecutor(COLD_CLIENTS) as pool:
             self._node.api.request("GET", f"{NAMESPACE}/items?values=true")
@@ -266,7 +267,7 @@ class Holdfast:
 
     @contextlib.contextmanager
     def steady_turns(self) -> Iterator[list[Turn]]:
-        # Keep the log off the throttled volumes.
+        # Keep the load generator's output off the throttled volumes.
         output = self._model.machines[0].volume.path.with_name("turns.log")
         command: Command = [
             self._model.build / "holdfast-bench",
@@ -281,7 +282,8 @@ class Holdfast:
         with printing(command, output, signal.SIGTERM) as check:
             yield turns
             end_s = time.time()
-            # Wait for all turns due before end_s. Each client has at most one turn in flight.
+            # Wait until the turns scheduled before end_s have finished. Each client has at most one
+            # turn in flight, so assume that they have once 2 * TURN_CLIENTS later turns are done.
             while sum(turn.due_s > end_s for turn in turns) < 2 * TURN_CLIENTS:
                 time.sleep(0.5)
                 check()
@@ -293,7 +295,7 @@ class Holdfast:
         save: Command = [self._build / "holdfast", "-e", self._node.address, "snapshot", "save"]
         backup = Pull([*save, "--max-age=36h", file])
         if "--max-age" not in run([*save, "--help"]):
-            # Older builds lack the flag, so use the recipe from the manual of 0.7.0.
+            # Older builds lack --max-age, so download with curl, as the manual of 0.7.0 describes.
             script = """id=$(curl -sSf "$0" | jq -r '.items | max_by(.revision).id') &&
                 curl -sSf -o "$1" "$0/$id/content" && "$2" snapshot verify "$1" && sync "$1" """
             url = f"http://{self._node.address}/v1/archives"
@@ -301,7 +303,7 @@ class Holdfast:
         return {"snapshot": Pull([*save, file], is_written_first=True), "backup": backup}
 
     def starts_after_kill(self, model: Model) -> Iterator[float]:
-        """Seconds until a read succeeds, after a SIGKILL at the end of a load of chat turns."""
+        """Kills the node after each load, and yields the seconds from restart to the first read."""
         node, group = self._node, model.machines[0].group
         with self._discarding_changes():
             for number in range(model.rounds + 1):

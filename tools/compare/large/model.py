@@ -1,4 +1,4 @@
-"""The conditions under which both systems are measured."""
+"""The machines, limits, loads and result types that the Holdfast and PostgreSQL runs share."""
 
 import contextlib
 import dataclasses
@@ -27,7 +27,7 @@ class Machine:
 @dataclasses.dataclass(frozen=True)
 class Model:
     build: Path
-    ports: list[int]  # Two for each machine.
+    ports: list[int]  # Two for each machine: the API port and the peer port.
     rounds: int
     seconds: int  # The duration of each load.
     warmup_s: int  # The duration of the warm-up before the rounds of chat turns.
@@ -44,7 +44,7 @@ class Model:
 
     @contextlib.contextmanager
     def unlimited(self) -> Iterator[None]:
-        """Lifts the disk limits for setup work, and syncs its writes before restoring them."""
+        """Lifts the disk limits during the block. Then syncs the volumes and limits them again."""
         for machine in self.machines:
             machine.volume.limit(0, 0)
         yield
@@ -65,11 +65,11 @@ class Model:
 
 @dataclasses.dataclass
 class Job:
-    """The cost of a backup, a restore or a new member."""
+    """The cost of making a backup, restoring one, or adding a member."""
 
     seconds: float = 0
     peak_anonymous_bytes: int = 0
-    # These fields are set only for a restore.
+    # The remaining fields are set only for a restore of Holdfast.
     start_seconds: float = 0
     reads: int = 0
     writes: int = 0

@@ -1,4 +1,4 @@
-"""The measurements of holdfast.py for one PostgreSQL server, with the tables of ../turns."""
+"""PostgreSQL's counterpart to holdfast.py: the same measurements, with the schema in ../turns."""
 
 import contextlib
 import shutil
@@ -30,7 +30,8 @@ from .table import say
 from .turns import Round, steady_rounds
 
 TURNS = Path(__file__).resolve().parent.parent / "turns"
-# pgbench counts connecting in its duration, so a shorter load may complete nothing.
+# pgbench's duration includes the time to connect, so a run shorter than this may complete no
+# transaction. Such a run is repeated for twice as long.
 CONNECTING_S = 30
 CATCHING_UP_S = 3  # Time for late turns to finish. Omitting any would favor PostgreSQL.
 TEXTS = 1024
@@ -59,7 +60,7 @@ def _buffers(model: Model) -> str:
 
 class Postgres:
     def __init__(self, model: Model, n_sessions: int) -> None:
-        """Store the history and make the first backup, without limits."""
+        """Fill a server with chats and make its first backup, without disk or memory limits."""
         self._model = model
         self._n_sessions = n_sessions
         self._home = model.machines[0].volume.path / "postgres"
@@ -149,7 +150,7 @@ class Postgres:
         return job
 
     def restore(self) -> Job:
-        """Copies the backup and starts a server, which syncs the files before its recovery."""
+        """Times copying the backup and starting a server on it. The server syncs the copy."""
         group = self._second
         evict(self._backup)
         with contextlib.ExitStack() as stack, measured(group) as job:
@@ -185,7 +186,8 @@ class Postgres:
             expiry = pool.submit(self._load, "expire", (TURNS / "expire.sql").read_text(), seconds)
             load = self._load("turn", script, seconds, *self._turn_flags())
             expiry.result()
-        # Every tenth turn creates a session (see turn.sql). A COUNT would read all sessions.
+        # Every tenth turn creates a session (see turn.sql). Calculate the new total, because an SQL
+        # COUNT would read all sessions.
         self._n_sessions += load.count // 10
         return load
 

@@ -11,7 +11,7 @@ from .programs import Command, Failed, command_line, run, serving
 
 
 def program(name: str) -> Command:
-    """The command that runs a PostgreSQL program, never as root, which PostgreSQL refuses."""
+    """Returns the command for a PostgreSQL program. It drops root, which PostgreSQL refuses."""
     paths = list(Path("/usr/lib/postgresql").glob(f"*/bin/{name}"))
     if not paths:
         raise Failed(f"{name} is not installed (apt-get install postgresql)")

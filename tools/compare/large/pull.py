@@ -21,7 +21,7 @@ LOOK_S = 0.05
 @dataclasses.dataclass(frozen=True)
 class Pull:
     command: Command  # Downloads the copy into the directory passed to Server.pulls().
-    is_written_first: bool = False  # The server writes a file before it sends the first byte.
+    is_written_first: bool = False  # True if the server writes the whole file before sending it.
 
 
 class Server(Protocol):
@@ -30,7 +30,7 @@ class Server(Protocol):
     def cold_server(self) -> contextlib.AbstractContextManager[None]: ...
 
     def steady_turns(self) -> contextlib.AbstractContextManager[list[Turn]]:
-        """Runs a steady load. After the block, the list has every turn that was due in it."""
+        """Runs chat turns at a fixed rate. On exit, the list has all turns due during the block."""
 
     def pulls(self, directory: Path) -> dict[str, Pull]: ...
 
@@ -50,7 +50,7 @@ class Course:
     size_bytes: int
 
     def queue_depth(self) -> float:
-        """The mean number of requests at the server's disk during the download."""
+        """The mean number of requests in flight on the server's disk during the download."""
         first, last = self.first_byte, self.last_byte
         return (last.disk.queued_ms - first.disk.queued_ms) / 1000 / (last.time_s - first.time_s)
 
@@ -58,7 +58,7 @@ class Course:
 def _size(directory: Path) -> int:
     size = 0
     for path in directory.rglob("*"):
-        with contextlib.suppress(FileNotFoundError):  # The command renames its file.
+        with contextlib.suppress(FileNotFoundError):  # The download may rename its file meanwhile.
             size += path.stat().st_size if path.is_file() else 0
     return size
 
@@ -102,7 +102,7 @@ def _run(model: Model, server: Server, name: str) -> Course:
 
 
 def _latency(turns: list[Turn], title: str, start_s: float, end_s: float) -> dict[str, float]:
-    """The latency of the turns that were due in this period, however late they ended."""
+    """The latency of the turns that were scheduled to start in this period, whenever they ended."""
     latencies_ms = [turn.latency_ms for turn in turns if start_s <= turn.due_s <= end_s]
     if not latencies_ms:
         return {}
@@ -135,7 +135,7 @@ def beside_turns(model: Model, server: Server, name: str, pull: Pull) -> dict[st
 
 
 def alone(model: Model, server: Server, name: str) -> dict[str, float]:
-    """Measures the server's disk work for a pull without load, relative to one read of the file."""
+    """Measures the server's disk I/O for a pull with no other load, relative to the file's size."""
     with server.cold_server():
         course = _run(model, server, name)
     before, after = course.start.disk, course.end.disk

@@ -1,4 +1,4 @@
-"""Chat turns in a steady state: a warm-up, and then all rounds without a restart."""
+"""Measures chat turns in a steady state: a warm-up, and then all rounds without a restart."""
 
 import dataclasses
 import statistics

@@ -15,12 +15,15 @@ from .cgroups import Unavailable
 from .programs import Failed, run, serving
 
 CLONE_NEWNS = 0x20000
-# Cloud volumes count a larger request as several, and have no cache to flush.
+# Imitate a cloud volume, which counts a request above 256 KiB as several and has no cache to flush.
 QUEUE_SETTINGS = {"max_sectors_kb": "256", "write_cache": "write through"}
 
 
 def make_mounts_private() -> None:
-    """Later mounts are visible only to this process and its children, and end with them."""
+    """Enters a new mount namespace, so that later mounts end with this process and its children.
+
+    Other processes do not see these mounts.
+    """
     if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNS) != 0:
         raise Unavailable(f"could not create a volume: {os.strerror(ctypes.get_errno())}")
     run(["mount", "--make-rprivate", "/"])
