@@ -34,14 +34,15 @@ median_and_range() {
         END {printf f " (" f " to " f ")", median, least, most}'
 }
 
-# ratio_and_range OUR_FILE THEIR_FILE FIELD: the median and the range of the ratios within each round.
+# ratio_and_range OUR_FILE THEIR_FILE FIELD: divide our value of column FIELD by theirs for each round (line), and print
+# the ratios as "MEDIAN (MIN to MAX)".
 ratio_and_range() {
     local ratios
     ratios=$(awk -v field="$3" 'NR == FNR {ours[FNR] = $field; next} {print ours[FNR] / $field}' "$1" "$2" | sort -g)
     printf '%.2f (%.2f to %.2f)' "$(median <<<"$ratios")" "$(head -n 1 <<<"$ratios")" "$(worst <<<"$ratios")"
 }
 
-# print_comparison TITLE OUR_FILE THEIR_FILE FIELD: a row of a table.
+# print_comparison TITLE OUR_FILE THEIR_FILE FIELD: print a table row with both medians and ranges, and the ratio.
 print_comparison() {
     printf '| %s | %s | %s | %s |\n' "$1" "$(median_and_range "$2" "$4")" "$(median_and_range "$3" "$4")" \
         "$(ratio "$(figure "$2" "$4")" "$(figure "$3" "$4")" 2)"
@@ -51,7 +52,7 @@ milliseconds() { echo $((($(date +%s%N) - $1) / 1000000)); }
 
 anonymous_kib() { awk '/^RssAnon:/ {print $2}' "/proc/$1/status" 2>/dev/null || echo 0; }
 
-# The p99 of writes at the given rate, in milliseconds, over $1 seconds.
+# Write $rate items per second for $1 seconds, and print the p99 latency in milliseconds.
 write_p99() {
     "$build/holdfast-bench" --endpoint "$holdfast_endpoints" --workload put --connections 32 \
         --rate "$rate" --duration "$1" --warmup 0 --output json |

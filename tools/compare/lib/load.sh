@@ -47,7 +47,8 @@ begin_at_follower() {
     done
 }
 
-# load_holdfast WORKLOAD CLIENTS SECONDS [FLAG...], and likewise for the others: print "RATE P50 P99".
+# load_holdfast WORKLOAD CLIENTS SECONDS [FLAG...]: run the load, and print "RATE P50 P99". load_floor and load_etcd do
+# the same for their systems.
 load_holdfast() {
     local line
     line=$("$build/holdfast-bench" --endpoint "$holdfast_endpoints" --workload "$1" --connections "$2" \
@@ -66,7 +67,8 @@ load_etcd() {
     sed -nE 's,(.*[ :]|)([0-9.]+)/s p50 ([0-9.]+) ms p99 ([0-9.]+) ms.*,\2 \3 \4,p' <<<"$line"
 }
 
-# measure SYSTEM WORKLOAD CLIENTS FILE [FLAG...]: append "RATE P50 P99" and effort() per request to FILE.
+# measure SYSTEM WORKLOAD CLIENTS FILE [FLAG...]: run the load after a warm-up. Append a line to FILE with
+# "RATE P50 P99" and the five counters of effort(), each per request.
 measure() {
     local result before after
     "load_$1" "$2" "$3" 1 "${@:5}" >/dev/null
@@ -78,7 +80,8 @@ measure() {
         <<<"$result $before $after" >>"$4"
 }
 
-# limit CONTROLLER V1_FILE V2_FILE VALUE: set a limit in a separate cgroup for each node, so it is not shared.
+# limit CONTROLLER V1_FILE V2_FILE VALUE: put each node in a cgroup of its own, and write VALUE to that cgroup's control
+# file, which is V1_FILE in cgroup v1 and V2_FILE in v2.
 limit() {
     local node group root=/sys/fs/cgroup file=$3
     [ ! -d "$root/$1" ] || root=$root/$1 file=$2

@@ -169,7 +169,7 @@ start_fresh() {
     choose_ports
     start_nodes "$1"
     sleep 1 # Keep the remaining startup work out of the measurement.
-    # A cluster with a key requires tokens by default. Allow anonymous access, because tokens are not measured here.
+    # A cluster with an authority key requires tokens by default. Allow anonymous access: tokens are not measured here.
     if [ "$1" = holdfast ] && [ -n "$authority" ]; then
         curl -sf --unix-socket "$work/holdfast/n1/api.sock" -X PUT -H 'Content-Type: application/json' \
             -d '{"rights":["admin"]}' http://localhost/v1/tokens/anonymous >/dev/null

@@ -14,7 +14,7 @@ install_client() {
     "$top/tools/build-client"
 }
 
-# Compile the client of --earlier-client in $work/client.
+# Extract the TypeScript client of the commit --earlier-client to $work/client, and compile it.
 build_earlier_client() {
     mkdir "$work/client"
     git -C "$top" archive "$earlier_client:clients/typescript" | tar -x -C "$work/client" ||
@@ -23,7 +23,7 @@ build_earlier_client() {
     "$top/clients/typescript/node_modules/.bin/tsc" --project "$work/client" --noCheck --noResolve --declaration false >&2
 }
 
-# package_version DIRECTORY DEPENDENCY
+# package_version DIRECTORY DEPENDENCY: print the version of DEPENDENCY that DIRECTORY/package.json requires.
 package_version() { node -p 'require(process.argv[1]).dependencies[process.argv[2]]' "$1/package.json" "$2"; }
 
 describe_node() { echo "Node.js $(node --version), load average $(cut -d' ' -f1 /proc/loadavg) at the start."; }

@@ -13,7 +13,7 @@ postgres_program() {
     exec "$bin/$name" "$@"
 }
 
-# Start the server on the benchmark's disk, with its default settings, which include fsync.
+# Start the server on the benchmark's disk, and wait until it is ready. fsync stays on, as by default.
 run_postgres() {
     (postgres_program postgres -D "$work/postgres/data" -p "$postgres_port" -k "$work/postgres" \
         -c listen_addresses=127.0.0.1 >>"$work/postgres.log" 2>&1) &

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# For tools/bench-compare: what the benchmarks of the Python client need.
+# For tools/bench-compare: installs the packages that the benchmarks of the Python client need.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 # Install the benchmarks' packages into the virtual environment of tools/dev.

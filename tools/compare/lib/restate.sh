@@ -20,7 +20,8 @@ bind-address = "127.0.0.1:${restate_admin[$1]}"
 [ingress]
 bind-address = "127.0.0.1:${api[$1]}"
 END
-    # The environment would override the file. Restate's AWS client must not look for a metadata service.
+    # Clear the environment, because its variables would override the configuration file. Also keep Restate's AWS client
+    # from contacting a metadata service.
     env -i AWS_EC2_METADATA_DISABLED=true "$restate_server" --no-logo --config-file "$work/restate/n$1.toml" \
         >>"$work/n$1.log" 2>&1 &
     pids[$1]=$!
