@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tools/bench-compare all: runs the Python package tools/compare/report.
+# Mode "all" of tools/bench-compare: measures the manual's figures, by running the Python package tools/compare/report.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 run_all() {

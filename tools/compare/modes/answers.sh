@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tools/bench-compare answers
+# Mode "answers" of tools/bench-compare: latency and cost of many model answers that stream at once, compared with Redis.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 bench=$top/clients/typescript/bench/answers
@@ -9,7 +9,7 @@ rows=('frames of the median answer, of 160' 'frames of the worst answer' 'lag, m
     'requests that failed or timed out' 'CPU time per answer: servers, us' 'worker, us' 'followers, us' 'total, us'
     'peak memory: servers, MiB' 'worker, MiB' 'reconnections of followers')
 redis_persists=no
-most_python_answers=1000 # Producing the tokens of this many answers saturates one Python process.
+most_python_answers=1000 # Python is not measured with more answers: producing their tokens saturates its one process.
 
 # measure_answers NAME COUNT SYSTEM ADDRESS STREAM_URLS WORKER_COMMAND...: measure one round, then stop the servers.
 measure_answers() {
@@ -21,7 +21,7 @@ measure_answers() {
     end_redis
 }
 
-# measure_holdfast NAME COUNT WORKER_COMMAND...
+# measure_holdfast NAME COUNT WORKER_COMMAND...: measure one round of COUNT answers on a new cluster.
 measure_holdfast() {
     start_fresh holdfast
     measure_answers "$1" "$2" holdfast "$holdfast_endpoints" "$holdfast_endpoints" "${@:3}"
@@ -33,7 +33,7 @@ measure_earlier_node() {
     daemon=${earlier:-$build}/holdfastd WORKER_CLIENT=$work/client measure_holdfast earlier_node "$1" node "$bench/worker.js" holdfast
 }
 
-# measure_python COUNT [NAME TREE]
+# measure_python COUNT [NAME TREE]: measure one round with a Python worker, using the client in the source tree TREE.
 measure_python() {
     [ "$1" -le $most_python_answers ] || return 0
     PYTHONPATH=${3:-$top}/clients/python/src measure_holdfast "${2:-python}" "$1" "$python" -B "$top/clients/python/bench/answers.py"

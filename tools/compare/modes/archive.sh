@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tools/bench-compare archive
+# Mode "archive" of tools/bench-compare: speed of backups and restores, their effect on writers, and the writes lost.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 # Wait until Ceph's S3 gateway is ready, and export its credentials, which change at each start.
@@ -21,7 +21,7 @@ start_rgw() {
     "$top/tests/lib/servers/ceph-rgw" "$work/rgw" "$monitor_port" "$rgw_port" >"$work/rgw.log" 2>&1 &
     rgw_pid=$!
     await_rgw
-    # curl 7.88 does not add the header x-amz-content-sha256 by itself.
+    # Create the bucket. curl 7.88 does not add the required header x-amz-content-sha256 by itself.
     curl -sf -X PUT --aws-sigv4 aws:amz:us-east-1:s3 -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' \
         --user "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" "http://127.0.0.1:$rgw_port/bench" || die 'could not create a bucket in Ceph'
 }
@@ -45,7 +45,7 @@ use_place() {
     esac
 }
 
-# Make the archive location $1 unavailable, until bring_back.
+# Make the archive location $1 unavailable, until bring_back is called.
 take_away() {
     case $repository in
     directory)

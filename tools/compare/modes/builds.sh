@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# tools/bench-compare builds
+# Mode "builds" of tools/bench-compare: compares request rates and failover times with those of an earlier build.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 # shellcheck source=/dev/null
 . "$top/tools/compare/modes/failover.sh"
 
-# Each entry has the suffix of a file of figures, and the title of its row.
+# The rows of the result table, as "SUFFIX|TITLE". measure_build saves a row's figures in $work/NAME.SUFFIX.
 rows=(
     'put-1|writes/s, 1 client'
     'put-64|writes/s, 64 clients'
@@ -16,7 +16,7 @@ rows=(
     'STOP|failover after SIGSTOP, ms'
 )
 
-# measure_build NAME DIRECTORY: run one round. The load generator always comes from --build.
+# measure_build NAME DIRECTORY: run one round with the holdfastd in DIRECTORY. The load generator is from --build.
 measure_build() {
     local way leading term
     daemon=$2/holdfastd

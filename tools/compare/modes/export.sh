@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tools/bench-compare export
+# Mode "export" of tools/bench-compare: time, memory and effect on writers of a namespace's export, import and restore.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 cli() { "$build/holdfast" -e "$holdfast_endpoints" "$@" >&2; }
@@ -12,7 +12,8 @@ write_beside() {
 # The highest anonymous memory of the three nodes, in KiB.
 nodes_kib() { for node in 1 2 3; do anonymous_kib "${pids[$node]}"; done | sort -n | tail -n 1; }
 
-# measure_command NAME COMMAND...: run the command under write load, and print its row. The first row is the baseline.
+# measure_command NAME COMMAND...: run the command under write load, and print a table row with its duration, the peak
+# memory, and the writers' p99. The first call only sleeps, to give the baseline.
 measure_command() {
     local begin command writer took now own=0 nodes=0
     : >"$work/p99"
@@ -67,7 +68,7 @@ run_export() {
     printf '\n| under %s writes/s of another tenant | time | holdfast | a node | their p99: median of %s s periods | worst period |\n' \
         "$rate" "$seconds"
     printf '| --- | --- | --- | --- | --- | --- |\n'
-    # Warm up: a node keeps its log in memory, and a long-running node has filled it several times.
+    # A node keeps its log in memory. Fill the log several times, so that memory use is that of a long-running node.
     load_holdfast put 32 40 --rate 2000 --value-size 4K --keys 10000 >/dev/null
     write_p99 10 >/dev/null
     measure_command 'nothing else' sleep $((6 * seconds))

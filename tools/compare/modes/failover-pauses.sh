@@ -4,7 +4,8 @@
 
 pauses=$top/clients/typescript/bench/pauses
 
-# measure_client_pauses leader|follower SIGNAL: signal the node that both client libraries are using.
+# measure_client_pauses leader|follower SIGNAL: connect a TypeScript and a Python application to a node with this role,
+# send SIGNAL to that node, and save the longest pauses that the applications report.
 measure_client_pauses() {
     local ended endpoints client
     local -A applications
@@ -49,13 +50,13 @@ compare_client_pauses() {
     done
 }
 
-# start_browser NAME BUILD TREE
+# start_browser NAME BUILD TREE: start the browser measurement in the background, for this build and source tree.
 start_browser() {
     HOLDFASTD=$2/holdfastd TMPDIR=$parent node "$pauses/browser.js" "$3" "$rounds" >"$work/browser.$1" &
     pids+=($!)
 }
 
-# Both builds run at the same time, because they mostly wait.
+# Measure the pauses of examples/chat in a browser. With --earlier, both builds run at once, because they mostly wait.
 compare_browser_pauses() {
     local program pid name role file=$work/browser.role
     for program in chromium haproxy openssl; do

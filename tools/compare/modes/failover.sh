@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tools/bench-compare failover
+# Mode "failover" of tools/bench-compare: time from the leader's failure to the next acknowledged write.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 # shellcheck source=/dev/null
@@ -8,7 +8,7 @@
 # How the leader fails: KILL ends its process, and STOP looks to the other nodes like a dead machine.
 declare -A endings=([KILL]='its process is killed' [STOP]='it stands still, as if its machine were gone')
 failover_seconds=2.3 # How long the writer runs. The leader fails after one second.
-kills_per_cluster=10 # Failovers per signal before the next system is measured.
+kills_per_cluster=10 # After this many failovers per signal, the cluster is stopped and the next setup is measured.
 
 # Send signal $1 to node $2. Unless the signal is STOP, wait for the process to exit.
 end_node() {
@@ -16,7 +16,7 @@ end_node() {
     [ "$1" = STOP ] || wait "${pids[$2]}" 2>/dev/null || true
 }
 
-# Print the endpoints $1 without node $2. A client of the failed leader would first wait for its own timeout.
+# Print the endpoints $1 without node $2. Clients must avoid the failing leader, or their timeouts would be measured.
 without_node() { tr , '\n' <<<"$1" | sed "$2d" | paste -sd,; }
 
 # Send signal $1 to the leader while one client writes. Append the longest gap between acknowledged writes to file $2.
@@ -35,7 +35,7 @@ failover_holdfast() {
     sleep 0.5
 }
 
-# The same for etcd. holdfast-bench cannot write to it, so time a put that is retried until it succeeds.
+# Like failover_holdfast, for etcd. holdfast-bench cannot write to etcd, so time a put that is retried until success.
 failover_etcd() {
     local ended begin others
     ended=$(leader)
@@ -66,7 +66,7 @@ measure_failovers() {
     end_nodes TERM
 }
 
-# print_failovers SUBJECT SECURITY SIGNAL
+# print_failovers holdfast|earlier|etcd plain|TLS SIGNAL: print the table row with these failover times.
 print_failovers() {
     local file=$work/failovers.$1.$2.$3 ours=$work/failovers.holdfast.$2.$3 ratios=''
     [ "$1" = holdfast ] ||
@@ -74,7 +74,7 @@ print_failovers() {
     printf '| %s, %s: %s | %s | %.0f | %s |\n' "$1" "$2" "${endings[$3]}" "$(median_and_range "$file" 1)" "$(p90 <"$file")" "$ratios"
 }
 
-# compare_failovers SIGNAL...
+# compare_failovers SIGNAL...: measure failovers after each signal for all systems, and print the table.
 compare_failovers() {
     local setups=(holdfast/plain holdfast/TLS) ways=("$@") setup way left
     [ -z "$earlier" ] || setups=({holdfast,earlier}/plain {holdfast,earlier}/TLS)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tools/bench-compare growth
+# Mode "growth" of tools/bench-compare: request rates and disk usage with few items and with many.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 few_items=100000
@@ -15,7 +15,8 @@ wait_idle() {
     do before=$after; done
 }
 
-# Write $1 items, then append each round's figures to $2.put and $2.get. Save the disk bytes per item in $2.bytes.
+# Write $1 items, then measure puts and gets on them. In $work, append each round's figures to $2.put and $2.get, and save
+# the disk bytes per item in $2.bytes.
 measure_items() {
     local round
     say "writing $1 items"

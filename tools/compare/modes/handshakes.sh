@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tools/bench-compare handshakes
+# Mode "handshakes" of tools/bench-compare: write latency while a client keeps opening TLS connections to the leader.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 # Print the write p99 while an unauthenticated client keeps opening TLS connections to port $1. Append its handshakes

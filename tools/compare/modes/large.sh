@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# tools/bench-compare large: checks the arguments, and runs the Python package tools/compare/large.
+# Mode "large" of tools/bench-compare: a state larger than memory. Checks the arguments, and runs the Python
+# package tools/compare/large.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 # to_bytes VARIABLE MINIMUM: replace a size such as 512M with its number of bytes.

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tools/bench-compare lasting
+# Mode "lasting" of tools/bench-compare: rate and latency of sustained random writes that are limited by the disk.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 # Seconds of warm-up, enough for the flushes to fall behind the writes.
@@ -7,7 +7,8 @@ lasting_warmup=8
 lasting_clients=(64 1000)
 figures_and_longest=${figures%'"latency_ms_by_op"'}'"max":([0-9.eE+-]*),.*"latency_ms_by_op"'
 
-# measure_lasting NAME: start the nodes on the existing data, and append "RATE P50 P99 LONGEST" to NAME.CLIENTS.
+# measure_lasting NAME: start the nodes on the existing data, and run a write load with each number of clients. Append
+# "RATE P50 P99 LONGEST" to the file $work/NAME.CLIENTS.
 measure_lasting() {
     local clients result
     start_nodes holdfast

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# tools/bench-compare load
+# Mode "load" of tools/bench-compare: writes and reads per second and their CPU cost, compared with etcd or another build.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
-# print_floor RIVAL
+# print_floor RIVAL: print the table for bench-floor, with its rates relative to RIVAL ("etcd" or "earlier").
 print_floor() {
     local rival=$1 i file
     printf '\n| network and disk alone | requests/s | p50 | p99 | times %s | the three nodes | its load generator |\n' "$rival"
@@ -16,7 +16,7 @@ print_floor() {
     done
 }
 
-# print_load RIVAL
+# print_load RIVAL: print the tables that compare Holdfast with RIVAL ("etcd" or "earlier").
 print_load() {
     local rival=$1 i system_now file
     describe_machine
@@ -55,7 +55,7 @@ print_load() {
     describe_limits
 }
 
-# load_all NAME: run all cases on the nodes that were just started, then stop the nodes.
+# load_all NAME: run the loads in "cases" (lib/load.sh) on the nodes that were just started, then stop the nodes.
 load_all() {
     local i workload theirs clients
     begin_at_follower

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tools/bench-compare memory
+# Mode "memory" of tools/bench-compare: the anonymous memory of idle Holdfast and etcd nodes.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 run_memory() {

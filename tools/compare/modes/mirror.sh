@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tools/bench-compare mirror
+# Mode "mirror" of tools/bench-compare: lag of the PostgreSQL mirror under load, and the duration of its initial copy.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 # Wait until the mirror's tables are consistent at revision $1 or later.

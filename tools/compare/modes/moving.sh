@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tools/bench-compare moving
+# Mode "moving" of tools/bench-compare: time and resources for moving chats from PostgreSQL, as in docs/moving.md.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 # printed LANGUAGE NUMBER: print the NUMBERth code block in that language from docs/moving.md.
@@ -42,7 +42,8 @@ run_recipe() (
     eval "$(printed sh 1)"
 )
 
-# Append a line to $work/moved-$1: seconds, chats per second, CPU seconds, and MiB of psql, holdfast and a node.
+# Move $1 chats to a new cluster. Append a line to $work/moved-$1 with the seconds, the chats per second, the CPU seconds,
+# and the peak memory in MiB of psql, of holdfast and of the largest node.
 measure_move() {
     local begin before recipe pid now node_kib=0
     start_fresh holdfast

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tools/bench-compare overload
+# Mode "overload" of tools/bench-compare: a chat application on throttled nodes, during a burst above their capacity.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 bench=$top/clients/typescript/bench/overload
@@ -8,7 +8,8 @@ most_attempts=3
 backlog_seconds=4
 declare -A titles=([plain]='without TLS' [tls]='with TLS' [python]='Python workers, without TLS' [python-tls]='Python workers, with TLS')
 
-# start_cluster PART holdfast|earlier: start three empty nodes, and set their clients' environment and $programs.
+# start_cluster PART holdfast|earlier: start three empty nodes, and export the environment for their clients. Set
+# $programs to the build directory of the nodes.
 start_cluster() {
     local tree=$top
     programs=$build
@@ -26,7 +27,8 @@ start_cluster() {
     export HOLDFAST_TOKEN HOLDFAST_CA=$work/ca.pem HOLDFAST_ENDPOINTS=${holdfast_endpoints//http:/https:}
 }
 
-# A throttled node pauses for longer than the default election timeout, and cannot use a second API thread.
+# Start a cluster that will be throttled, and set $share to each node's share of a core. Raise the election timeout,
+# because a throttled node pauses for longer than the default. Use one API thread: the node has no CPU time for more.
 start_small_cluster() {
     HOLDFAST_ELECTION_TIMEOUT=5000 HOLDFAST_API_THREADS=1 HOLDFAST_MEMORY_LIMIT=512M start_cluster "$@"
     share=0.015
@@ -35,14 +37,15 @@ start_small_cluster() {
 
 node_pids() { (IFS=, && echo "${pids[*]}"); }
 
-# measure_capacity PART: set $capacity from this build. The earlier build is measured with the same value.
+# measure_capacity PART: set $capacity to the answers per second that this build sustains when throttled. The burst for
+# the earlier build is based on the same value.
 measure_capacity() {
     start_small_cluster "$1" holdfast
     capacity=$(node "$bench/capacity.js" "$(node_pids)" $share "${phase_seconds[0]}")
     end_nodes KILL 2>/dev/null # Hide the shell's messages about killed jobs.
 }
 
-# measure_burst PART holdfast|earlier
+# measure_burst PART holdfast|earlier: run one burst, and save its figures. Repeat the run if a turn started too late.
 measure_burst() {
     local attempt figures
     for attempt in $(seq $most_attempts); do
@@ -62,7 +65,7 @@ measure_burst() {
     die "in $most_attempts runs, a turn started more than $latest_start_ms ms late: the machine is too busy for this load"
 }
 
-# print_figures PART TITLE ROW...: each row is a title and a number of decimal places, separated by "|".
+# print_figures PART TITLE ROW...: print the table for PART. Each ROW is "TITLE|DECIMAL_PLACES".
 print_figures() {
     local row name field=0
     printf '\n| %s | Holdfast |%s\n| --- | --- |%s\n' "$2" "${earlier:+ earlier |}" "${earlier:+ --- |}"
@@ -86,7 +89,7 @@ print_burst() {
         'commands: '{started,failed}'|0' 'runs repeated for a late start|0'
 }
 
-# measure_kill holdfast|earlier
+# measure_kill holdfast|earlier: kill the leader while $streams streams are open, and save the figures.
 measure_kill() {
     local leading figures
     start_cluster kill "$1"

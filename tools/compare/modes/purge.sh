@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tools/bench-compare purge
+# Mode "purge" of tools/bench-compare: time to purge a deleted namespace, and the effect on writes to another one.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 records() { curl -sf -m 5 "http://127.0.0.1:${api[1]}/metrics" | sed -n 's/^holdfast_store_records \([0-9]*\)$/\1/p'; }
@@ -19,7 +19,8 @@ run_purge() {
     curl -sf -m 10 -X DELETE "http://127.0.0.1:${api[1]}/v1/namespaces/doomed" || die 'could not delete the namespace'
     write_p99 10 >"$work/during" &
     writer=$!
-    # The concurrent writes add records too, but far fewer than $sessions.
+    # Wait until the namespace's records are purged. The threshold allows for the concurrent writes, which add far fewer
+    # than $sessions records.
     until [ "$(records)" -lt $((left + sessions)) ]; do sleep 0.2; done
     took=$(milliseconds "$begin")
     wait $writer

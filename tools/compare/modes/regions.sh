@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# tools/bench-compare regions: checks the arguments, and runs the Python package tools/compare/regions.
+# Mode "regions" of tools/bench-compare: nodes that are far apart. Checks the arguments, and runs the Python
+# package tools/compare/regions.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 run_regions() {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tools/bench-compare search
+# Mode "search" of tools/bench-compare: speed and cost of semantic search, compared with PostgreSQL and pgvector.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 # Install PostgreSQL with pgvector from conda-forge, because Debian 12 has no pgvector.

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# tools/bench-compare steps
+# Mode "steps" of tools/bench-compare: durable steps per second with the TypeScript client, compared with DBOS and Restate.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 bench=$top/clients/typescript/bench/steps
 
-# Append the figures of system $1 at the addresses $2 to its file. The run with 64 tasks is first: it warms up faster.
+# Measure system $1 at the addresses $2, and append the result to $work/$1.figures. Run 64 concurrent tasks first and
+# a single task second, because the higher load warms the system up faster.
 measure_steps() {
     RESTATE_LOGGING=ERROR node "$bench/measure.js" "$1" "$2" "$seconds" 64 1 >>"$work/$1.figures"
     say "$1: $(tail -n 1 "$work/$1.figures")"
@@ -27,7 +28,8 @@ measure_earlier() {
     end_nodes KILL 2>/dev/null
 }
 
-# measure_systems ROUND: each system starts empty, and runs alone. The two builds alternate in going first.
+# measure_systems ROUND: measure each system once, on empty data and with the other systems stopped. This build goes
+# first in odd rounds, and the earlier build in even rounds.
 measure_systems() {
     (($1 % 2)) || measure_earlier
     measure_this
@@ -45,7 +47,7 @@ measure_systems() {
     end_nodes KILL 2>/dev/null
 }
 
-# print_system NAME TITLE
+# print_system NAME TITLE: print the table row with the figures in $work/NAME.figures.
 print_system() {
     local file=$work/$1.figures field
     printf '| %s |' "$2"
@@ -90,7 +92,7 @@ run_steps() {
     printf '\nMedians and ranges of %s rounds of %s s. A task has 20 steps of 1 KiB.\n\n' "$rounds" "$seconds"
 
     daemon=$build/holdfastd
-    archive=none start_fresh holdfast # No archive, so that only the tasks cause commands.
+    archive=none start_fresh holdfast # Disable the archive, so that only the tasks' writes are counted.
     node "$bench/print-counts.js" "$holdfast_endpoints" "$tasks"
     end_nodes KILL 2>/dev/null
 }

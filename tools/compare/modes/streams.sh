@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tools/bench-compare streams
+# Mode "streams" of tools/bench-compare: memory of thousands of idle or unread event streams, and their effect on writers.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 # Open $streams event streams on node 1, spread over the sessions ${1}0 to ${1}9, and never read them.
@@ -11,10 +11,10 @@ hold_streams() {
             "$1" $((i % 10)) >&"$fd"
     done
     : >"$work/held"
-    kill -STOP $BASHPID # Stop instead of running sleep, which would inherit the connections.
+    kill -STOP $BASHPID # Suspend this shell. A "sleep" child would inherit the connections and keep them open.
 }
 
-# Create the sessions ${1}0 to ${1}9, with $2 events of 200 kB each.
+# Create the sessions ${1}0 to ${1}9. Each gets one tiny event, and then $2 events of 200 kB.
 make_sessions() {
     local i
     {
@@ -69,7 +69,7 @@ run_streams() {
     make_sessions unread 10
     write_p99 10 >/dev/null # Warm up until flushes reach their steady state.
     idle=$(anonymous_kib "${pids[1]}")
-    for kind in idle unread; do # The smaller case is first, because a process keeps some freed memory.
+    for kind in idle unread; do # Idle streams use less memory. They go first, because a node keeps some freed memory.
         for round in $(seq "$rounds"); do
             measure_streams $kind "$idle" >>"$work/$kind"
             say "round $round of $rounds, $kind: p99 without and with, KiB per stream: $(tail -n 1 "$work/$kind")"

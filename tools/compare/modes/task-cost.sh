@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
-# tools/bench-compare task-cost
+# Mode "task-cost" of tools/bench-compare: CPU time, requests and stored bytes per task, compared with an earlier build.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 client=$top/clients/typescript
 rows=("the worker's CPU time, ms" "the creating client's CPU time, ms" "the three nodes' CPU time, ms"
     requests commands 'stored per node, kB' 'tasks per second (not per 1000)')
 
-# measure_cost NAME BUILD CLIENT KIND: one round. The client always talks to the leader, as forwarding costs CPU time.
+# measure_cost NAME BUILD CLIENT KIND: measure one round on a new cluster. The client always connects to the leader,
+# because forwarding by a follower would add CPU time.
 measure_cost() {
     local leading
     daemon=$2/holdfastd
@@ -17,7 +18,7 @@ measure_cost() {
     end_nodes KILL 2>/dev/null # Hide the shell's messages about killed jobs.
 }
 
-# print_costs KIND TITLE
+# print_costs KIND TITLE: print the table that compares both builds for this kind of task.
 print_costs() {
     local row ours=$work/this-$1.figures theirs=$work/earlier-$1.figures
     printf '\n| per 1000 tasks %s | this build | earlier | ratio |\n| --- | --- | --- | --- |\n' "$2"

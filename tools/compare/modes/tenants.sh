@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tools/bench-compare tenants
+# Mode "tenants" of tools/bench-compare: write latency while another namespace is flooded, with and without a quota.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 flood_quota=100 # Writes per second.
@@ -12,7 +12,7 @@ p99_beside_flood() {
     flood=$!
     sleep 1
     write_p99 "$seconds"
-    wait $flood || true # Writes over the quota count as errors.
+    wait $flood || true # Ignore the exit status: holdfast-bench counts writes over the quota as errors.
     sed -n 's/.*"rate_per_s":\([0-9]*\).*"429":\([0-9]*\).*/\1 \2/p' "$work/flood" >>"$work/flood.$1"
 }
 

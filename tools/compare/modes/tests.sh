@@ -1,11 +1,13 @@
 #!/usr/bin/env bash
-# tools/bench-compare tests
+# Mode "tests" of tools/bench-compare: the time that "tools/dev test" takes, compared with an earlier commit.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
-# Print the CPU seconds of the whole machine, because the tests start processes that no parent waits for.
+# Print the CPU seconds that the whole machine has used. The CPU time of this shell's children would miss the test
+# processes that no parent waits for.
 busy_seconds() { awk -v hz="$(getconf CLK_TCK)" '$1 == "cpu" { print int(($2 + $3 + $4 + $7 + $8) / hz) }' /proc/stat; }
 
-# time_tests COMMIT FILE: add a line with the CPU seconds, the elapsed seconds and the number of tests.
+# time_tests COMMIT FILE: run "tools/dev test" in a fresh clone of COMMIT. Append a line to FILE with
+# the CPU seconds, the elapsed seconds and the number of tests.
 time_tests() {
     local place=$work/tests busy began result
     git clone -q --no-checkout "$top" "$place/clone"

@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
-# tools/bench-compare turns
+# Mode "turns" of tools/bench-compare: chat turns per second, and their CPU time and bytes, compared with PostgreSQL.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
-# Each row of the table has its own data, which is filled once. Its servers run only during its own rounds, so that they
-# disturb no other row, and so that a round is charged for all their writes up to their shutdown.
+# Each row of the result table is one setup with its own data, which is filled once. A row's servers are stopped after
+# each of its rounds. So they disturb no other row, and the round's cost includes all their writes up to the shutdown.
 row_titles=() row_systems=() row_builds=() row_sessions=() row_flags=()
 turn_files=$top/tools/compare/turns
 turn_clients=64
 turn_texts=1024
 declare -A copies=([holdfast]=3 [postgres]=2)
 
-# add_row TITLE SYSTEM BUILD SESSIONS FLAGS
+# add_row TITLE SYSTEM BUILD SESSIONS FLAGS: add a setup to measure. FLAGS are for holdfast-bench.
 add_row() {
     row_titles+=("$1") row_systems+=("$2") row_builds+=("$3") row_sessions+=("$4") row_flags+=("$5")
 }
@@ -40,7 +40,7 @@ bench_turns() {
         --workload turns --connections $turn_clients --warmup 0 --output json "${flags[@]}" "$@"
 }
 
-# Fill the cluster. Finish with full backups, so that the backups that the fill triggers do not fall into a round.
+# Fill the cluster. Then make full backups, so that a backup triggered by the fill does not run during a measurement.
 fill_holdfast() {
     local node
     start_turns_holdfast
@@ -85,7 +85,8 @@ start_turns_postgres() {
     await 'the standby did not follow' "$work/standby.log" has_standby
 }
 
-# A standby deletes its old WAL segments when it stops. After a checkpoint it recycles them instead, as in production.
+# Run a checkpoint on both servers, and stop them. The checkpoint makes the standby recycle its old WAL segments, as in
+# production. It would otherwise delete them when it stops.
 stop_turns_postgres() {
     ask_postgres 'CHECKPOINT'
     psql_bench -c 'SET synchronous_commit = remote_apply' -c "SELECT pg_logical_emit_message(true, 'bench', '')" >/dev/null
@@ -93,7 +94,7 @@ stop_turns_postgres() {
     end_postgres
 }
 
-# Clients and the standby verify the server's certificate, and log in with a password.
+# Set up TLS, so that clients and the standby verify the server's certificate, and require a password.
 secure_postgres() {
     local data=$work/postgres/data
     export PGSSLMODE=verify-full PGSSLROOTCERT=$work/postgres/root.crt PGSSLCERT=$work/postgres/none.crt
@@ -110,7 +111,7 @@ fill_postgres() {
     (postgres_program postgres --single -D "$work/postgres/data" postgres <<<"ALTER ROLE bench PASSWORD '$PGPASSWORD'" >>"$work/postgres.log" 2>&1)
     secure_postgres
     cat "$turn_files/postgresql.conf" >>"$work/postgres/data/postgresql.conf"
-    install -m 644 "$turn_files"/{turn,expire}.sql "$work/postgres" # Where the user postgres can read them.
+    install -m 644 "$turn_files"/{turn,expire}.sql "$work/postgres" # The user postgres can read these copies.
     run_postgres
     start_standby
     psql_bench -v ON_ERROR_STOP=1 -f "$turn_files/tables.sql"
@@ -121,19 +122,20 @@ fill_postgres() {
     stop_turns_postgres
 }
 
-# This replaces the shell with pgbench, so call it in the background.
+# Run pgbench. This function replaces the shell (exec), so call it in the background.
 pgbench_turns() {
     postgres_program pgbench -h 127.0.0.1 -p "$postgres_port" -U bench -n -M prepared "$@" postgres >>"$work/pgbench.log" 2>&1
 }
 
-# Save the primary's pids in $work/processes. Fails until pgbench has sent a statement, and so has fully connected.
+# Save the pids of the primary's processes in $work/processes. Fails if pgbench has not sent a statement yet, because it
+# may then still be connecting.
 postgres_processes() {
     ask_postgres "SELECT pid FROM pg_stat_activity WHERE application_name <> 'psql' AND backend_type <> 'autovacuum worker'
         AND EXISTS (SELECT FROM pg_stat_activity WHERE application_name = 'pgbench' AND query <> '')" | grep . >"$work/processes"
 }
 
-# Connecting takes seconds, so the round begins afterwards. SIGALRM ends pgbench normally, as if its time were up. A
-# turn counts if its answer is stored.
+# Run one round of turns with pgbench. pgbench needs seconds to connect, so timing begins only once it has connected.
+# SIGALRM then ends pgbench normally, as if its time were up. A turn is counted only if its answer was stored.
 load_turns_postgres() {
     local before after clients expiry
     local -a processes
@@ -153,7 +155,7 @@ load_turns_postgres() {
     after=$(ask_postgres 'SELECT count(*) FROM events WHERE id IS NOT NULL')
     [ "$after" -gt "$before" ] || die 'PostgreSQL completed no turn'
     echo "$after" >"$work/postgres/turns"
-    # The fields are: client, transaction, microseconds, script, and seconds and microseconds of the end.
+    # pgbench's log has the fields: client, transaction, latency in us, script, and end time (seconds, microseconds).
     sort -k 3,3n "$work/postgres"/latency.* | awk -v turns=$((after - before)) '
         {us[NR] = $3; end = $5 + $6 / 1e6; if (end > last) last = end; if (NR == 1 || end - $3 / 1e6 < first) first = end - $3 / 1e6}
         END {print turns, turns / (last - first), us[int(NR * 0.5) + 1] / 1000, us[int(NR * 0.99) + 1] / 1000}'
@@ -170,7 +172,8 @@ sizes_of_postgres() {
 
 # --- Rounds ---------------------------------------------------------------------------------------
 
-# with_data COMMAND: run it with the data of $row moved to the directory where lib/ expects that system's data.
+# with_data COMMAND: move the data of $row to $work/SYSTEM, where the helpers in lib/ expect it. Then run COMMAND, and
+# move the data back.
 with_data() {
     local place=$work/${row_systems[row]}
     [ ! -d "$work/row$row" ] || mv "$work/row$row" "$place"
@@ -193,8 +196,9 @@ ticks_us() {
         awk -v field="$1" -v hertz="$(getconf CLK_TCK)" '{n += $field + $(field + 1)} END {printf "%.0f\n", n * 1e6 / hertz}'
 }
 
-# Run one round of $row, and append its figures: "RATE P50 P99", the CPU time per turn "SERVERS_US GENERATOR_US", and
-# the kB per turn and copy "WRITTEN IN_USE FILES ARCHIVE".
+# Run one round of $row, and append nine figures to its file: the rate, p50 and p99; the CPU time per turn in us of the
+# servers and of the load generator; and, in kB per turn and replica, the disk writes and the growth of the pages in use,
+# of the files and of the archive.
 measure_row() {
     local name=${row_systems[row]} sectors start_us began_us loaded_us effort sizes
     "state_files_of_$name" | xargs -0 cat >/dev/null # Warm the page cache, as on a long-running server.
@@ -217,8 +221,8 @@ measure_row() {
     say "${row_titles[row]}, $((8 * row_sessions[row])) events: $(tail -n 1 "$work/row$row.figures")"
 }
 
-# Print column $1 of $row with $2 decimals and the unit $3. Add its ratio to the first row, if all values of that row
-# in this column are positive.
+# Print column $1 of $row with $2 decimals and the unit $3. Add its ratio to the first row, unless the first row has a
+# zero or negative value in this column.
 turn_cell() {
     local own=$work/row$row.figures first=$work/row0.figures
     printf ' %s%s' "$(median_and_range "$own" "$1" "$2")" "${3:+ $3}"

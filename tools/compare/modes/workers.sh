@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tools/bench-compare workers
+# Mode "workers" of tools/bench-compare: tasks per second of one worker process, compared with Graphile Worker and BullMQ.
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 client=$top/clients/typescript
@@ -13,7 +13,7 @@ install_queues() {
     install_client "$client/bench"
 }
 
-# Append the figures of queue $1 at the address $2 to its file.
+# Measure the task queue $1 at the address $2, and append the result to $work/$1.figures.
 measure_queue() {
     node "$client/bench/measure.js" speed "$1" "$2" "$tasks" "$seconds" >>"$work/$1.figures"
     say "$1: $(tail -n 1 "$work/$1.figures")"
