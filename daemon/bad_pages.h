@@ -2,12 +2,12 @@
  * unreadable page raises SIGBUS. A damaged page can also fail an assertion in LMDB, or crash it.
  * The thread that hits such a fault cannot continue. Faults are classified as follows:
  *
- *   an assertion or a crash in LMDB         damage
- *   a page beyond the end of the file       damage
- *   a read error                            never damage
+ *   an assertion or a crash in LMDB         damage (STATUS_CORRUPT)
+ *   a page beyond the end of the file       damage (STATUS_CORRUPT)
+ *   any other unreadable page               read error (STATUS_IO)
  *
- * Damage is recorded in a marker file in the data directory before the process acts on it, unless
- * it was found while writing a snapshot for another member. */
+ * Damage is recorded in a marker file in the data directory before the process exits or restarts,
+ * unless it was found while writing a snapshot for another member. */
 #ifndef HOLDFAST_DAEMON_BAD_PAGES_H
 #define HOLDFAST_DAEMON_BAD_PAGES_H
 

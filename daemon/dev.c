@@ -1,5 +1,7 @@
-/* 1. Reserve the ports, and create the directory.
- * 2. Run this program again, with ordinary flags and without the HOLDFAST_ variables.
+/* The supervisor of holdfastd --dev takes these steps:
+ *
+ * 1. Reserve the ports, and create the temporary directory.
+ * 2. Run this program again as the node, with ordinary flags and without the HOLDFAST_ variables.
  * 3. When the node reports that it listens, poll /readyz, and then print the URL.
  * 4. After a signal, or the end of standard input with --stop-on-eof, stop the node.
  * 5. When the node has ended, for whatever reason, remove the directory.
@@ -45,7 +47,8 @@ static void append_pointer(struct buffer *list, const char *text)
     buffer_append(list, (const void *)&text, sizeof text);
 }
 
-/* The flags added here come last, so they override the user's. execve() releases the memory. */
+/* Build the node's argv. The flags added here come last, so they override the user's. Nothing is
+ * freed, because execve() follows. */
 static char **node_arguments(const struct dev *dev, const char *program)
 {
     const struct buffer *flags = &dev->options->dev_flags;
@@ -118,7 +121,7 @@ static int open_signals(void)
     for (size_t i = 0; i < sizeof ignored / sizeof ignored[0]; i++) {
         CHECK(signal(ignored[i], SIG_IGN) != SIG_ERR);
     }
-    /* If SIGCHLD is ignored, waitpid() cannot return the exit status. */
+    /* Undo an inherited SIG_IGN for SIGCHLD, under which waitpid() returns no exit status. */
     CHECK(signal(SIGCHLD, SIG_DFL) != SIG_ERR);
     CHECK(sigprocmask(SIG_BLOCK, &set, NULL) == 0);
     return signalfd(-1, &set, SFD_CLOEXEC);
@@ -208,7 +211,7 @@ static int supervise(const struct dev *dev)
             stop_node(dev);
         }
         if (sources[NOTIFY].revents != 0 && skip_input(sources[NOTIFY].fd) && stage == STARTING) {
-            /* Start probing only now: earlier, another server could answer on a fixed port. */
+            /* Probe only once the node listens: before, another server might answer on its port. */
             stage = LISTENING;
         }
         if (stage == LISTENING && is_ready(dev)) {

@@ -15,7 +15,8 @@
 #include "base/os/log.h"
 
 #define PREFIX "holdfast-dev-"
-/* The marker is a symbolic link, because a link is created atomically with its contents. */
+/* The name of the marker that identifies a directory created here (dev_directory.h). It is a
+ * symbolic link, because a link is created atomically with its contents. */
 #define MARK       "created-as"
 #define MARK_BYTES (NAME_MAX + 32)
 #define OPEN_FLAGS (O_RDONLY | O_DIRECTORY | O_NOFOLLOW)
@@ -40,7 +41,8 @@ static bool is_marked(const char *path, int fd)
            strcmp(found, expected) == 0;
 }
 
-/* Removes the data before the marker, so that the next start can finish an interrupted removal. */
+/* Remove the directory if it has a valid marker and no other process has locked it. The data
+ * goes before the marker, so that the next start can finish an interrupted removal. */
 static void remove_if_unused(const char *path, int fd)
 {
     struct error error;

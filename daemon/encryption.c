@@ -63,7 +63,8 @@ static enum status find_authority(struct options *options, const struct identity
     return STATUS_OK;
 }
 
-/* Validate the invitation, or drop it if not needed: a used one often stays in the settings. */
+/* Validate --invitation. Drop it instead if the node already has an authority file or an
+ * identity, because a used invitation often stays in the settings. */
 static enum status check_invitation(struct options *options, const struct identity *identity,
                                     bool has_authority, struct error *error)
 {

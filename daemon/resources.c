@@ -21,12 +21,12 @@
 #include "raft/seam/allocator.h"
 
 #define FEW_FILES 1024
-/* Far fewer files than a node needs. With even fewer, libuv aborts creating the first loop. */
+/* Below this open file limit, exit with a message: libuv could abort while creating a loop. */
 #define LEAST_FILES 16
 
-/* "ulimit -v" and "ulimit -d" also count memory that is only reserved: stacks and malloc()
- * arenas. Under these limits, the node reserves less. SMALL_STACK_BYTES is the C library's default
- * for a thread when the stack size is unlimited. */
+/* Thread stack sizes. The small one is used under "ulimit -v" and "ulimit -d", which also count
+ * memory that is only reserved, such as stacks and malloc() arenas. It equals the C library's
+ * default for a thread when the stack size is unlimited. */
 #define STACK_BYTES       (8u << 20)
 #define SMALL_STACK_BYTES (2u << 20)
 /* Memory to set aside for all thread stacks, including libuv's pool, whose stacks stay large. */
@@ -106,8 +106,8 @@ static struct budget plan_memory(void)
     uint64_t memory_bytes = usable_memory_bytes();
     struct budget budget = budget_of(memory_bytes);
 
-    /* Use our allocator: after a failed allocation, jansson would blame its input, and libuv may
-     * abort. */
+    /* Use Holdfast's allocator, which exits with a message when memory runs out. Otherwise
+     * jansson would report invalid input, and libuv might abort. */
     json_set_alloc_funcs(memory_new, free);
     CHECK(uv_replace_allocator(memory_new, memory_resize, memory_new_zeroed, free) == 0);
     allocator_install();
@@ -131,7 +131,7 @@ void resources_keep_memory(const struct budget *budget)
 
 void resources_explain(const struct error *error)
 {
-    /* libraft reports the cause only as text. */
+    /* Search the text, because libraft's errors have no status for a lack of memory. */
     if (strstr(error->text, strerror(ENOMEM)) != NULL ||
         strstr(error->text, uv_strerror(UV_ENOMEM)) != NULL) {
         log_error("memory", "an allocation failed: %s", shortage_of_memory().text);
@@ -140,7 +140,8 @@ void resources_explain(const struct error *error)
 
 /* --- The thread pool of libuv --- */
 
-/* The main thread has called abort() inside libuv, so it holds no lock that logging needs. */
+/* Handle libuv's abort() when it cannot start its thread pool. Logging is safe in this handler:
+ * the main thread is inside libuv, so it holds no lock that logging needs. */
 static void on_pool_abort(int number)
 {
     (void)number;

@@ -11,9 +11,9 @@
  * pool of libuv; if the limits do not allow that, logs the cause and exits with status 1. */
 struct budget resources_prepare(void);
 
-/* Make malloc() keep freed memory for reuse. Call this after the state is open: LMDB allocates
- * large zeroed tables and uses little of them. Fresh pages are already zero, but reused memory
- * would have to be cleared. */
+/* Make malloc() keep freed memory for reuse. Call this only after the state is open, because LMDB
+ * then allocates large zeroed tables and uses little of them. In reused memory, calloc() would have
+ * to clear every page; fresh pages are already zero, and stay untouched. */
 void resources_keep_memory(const struct budget *budget);
 
 /* If @error reports that a library or the kernel had no memory, log which limit to raise. */

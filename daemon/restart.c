@@ -11,8 +11,8 @@
 #include "base/os/thread.h"
 #include "daemon/sentry/sentry.h"
 
-/* The environment variable that carries the note. Its value is "drain" if owns_drain is set, and
- * otherwise "start", followed by one of the suffixes below. */
+/* The environment variable that carries struct restart_note. Its value begins with "drain" if
+ * owns_drain is set, or else with "start". One of the suffixes below follows. */
 #define VARIABLE "_HOLDFASTD_RESTART"
 
 static const char *const suffixes[] = {
@@ -51,7 +51,7 @@ struct restart_note restart_init(char **argv)
     if (value == NULL) {
         return note;
     }
-    thread_set_name("holdfastd"); /* The kernel has named the process "exe". */
+    thread_set_name("holdfastd"); /* Running /proc/self/exe has renamed the process to "exe". */
     note.owns_drain = strncmp(value, "drain", strlen("drain")) == 0;
     for (size_t i = 0; i < sizeof suffixes / sizeof suffixes[0]; i++) {
         if (strcmp(value + strcspn(value, ","), suffixes[i]) == 0) {

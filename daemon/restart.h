@@ -7,7 +7,9 @@
 
 /* State that the process passes to its successor across a restart. */
 struct restart_note {
-    bool owns_drain; /* True if a drain stays in effect after the restart (node_owns_drain()). */
+    /* If true, this node stays drained if it was (node_owns_drain()). If false, the restart ends
+     * a drain, as a normal start does. */
+    bool owns_drain;
     enum snapshot_fault snapshot_fault;
 };
 

@@ -30,7 +30,7 @@ void signals_block(void)
     }
     CHECK(pthread_sigmask(SIG_SETMASK, &awaited, NULL) == 0); /* Replaces the inherited mask. */
     CHECK(sigaction(SIGPIPE, &ignore, NULL) == 0);
-    CHECK(sigaction(SIGXFSZ, &ignore, NULL) == 0); /* Get EFBIG at the file size limit instead. */
+    CHECK(sigaction(SIGXFSZ, &ignore, NULL) == 0); /* Oversized writes then fail with EFBIG. */
 }
 
 static bool is_end(int number)
@@ -49,7 +49,7 @@ static void *guard(void *data)
         if (is_end(number)) {
             log_info("daemon", "stopped during startup signal=%d", number);
             sentry_note_stop();
-            _exit(EXIT_SUCCESS); /* A thread in a DNS lookup cannot be stopped cleanly. */
+            _exit(EXIT_SUCCESS); /* Exit at once: a pending DNS lookup cannot be canceled. */
         }
     }
     return NULL;
@@ -97,7 +97,8 @@ int signals_wait(unsigned limit_s, bool (*is_over)(void *data), void *data)
 
         if (is_over(data)) {
             if (is_end(number)) {
-                /* Keep the signal pending, so that the process still stops if it now restarts. */
+                /* Resend the consumed stop signal, so that it is not lost if the process
+                 * restarts. */
                 CHECK(kill(getpid(), number) == 0);
             }
             return 0;

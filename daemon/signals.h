@@ -15,8 +15,9 @@
  * signal mask inherited from the parent. Call it before other threads start. */
 void signals_block(void);
 
-/* A thread that handles stop signals during startup, which can block on DNS indefinitely. It
- * exits the process with status 0, which is safe because no client has been served yet. */
+/* A thread that handles SIGTERM and SIGINT during startup, when the main thread can block on
+ * DNS. On either signal it exits with status 0, which is safe because no client has been served
+ * yet. */
 struct signals_guard {
     /* Private. */
     pthread_t thread;

@@ -60,8 +60,8 @@ static const struct identity_member *find_own(const struct identity *identity)
     return NULL;
 }
 
-/* A new node must not start with an unreachable address. An existing member gets only a warning,
- * because it may be the cluster's only node. */
+/* Report that others cannot reach @address. For a new node, this is an error. An existing member
+ * gets only a warning, because it may be the cluster's only node. */
 static enum status refuse_unreachable(struct options *options, const struct identity *identity,
                                       const char *flag, const char *address, struct error *error)
 {
@@ -109,9 +109,9 @@ static bool is_ipv6(const struct address *address)
     return strchr(address->host, ':') != NULL;
 }
 
-/* The wildcard "[::]" accepts only IPv6, and "0.0.0.0" only IPv4. If the peer host @host is in
- * another family than @any, replace it with the loopback address of @any's family. Returns false if
- * @host was not a loopback address, and so has no equivalent. */
+/* Adapt @host to the wildcard address @any: "[::]" accepts only IPv6, and "0.0.0.0" only IPv4.
+ * If @host is an address of the other family, replace it with the loopback address of @any's
+ * family, and return false unless @host was a loopback address too. */
 static bool fit_family(struct address *host, const struct address *any)
 {
     struct sockaddr_storage socket;
@@ -182,10 +182,10 @@ static enum status check_ports(const struct options *options, struct error *erro
     return status;
 }
 
-/* --- The cluster --- */
+/* --- Forming or joining a cluster --- */
 
-/* An existing member needs neither --initial-cluster nor --join. A node that --initial-cluster
- * does not list can still join. */
+/* Check --initial-cluster. Only a new node without --join must be listed in it; an existing
+ * member needs neither setting. */
 static enum status check_cluster(struct options *options, const struct identity *identity,
                                  bool allows_remote, struct error *error)
 {
@@ -231,7 +231,7 @@ static enum status read_rejoin(struct options *options, bool *must_join, struct 
         replace(&options->join, url.reason);
         *must_join = true;
     }
-    /* read_directory() has already warned if this user cannot read the directory. */
+    /* Ignore a permission error: read_directory() has already warned of it. */
     return status == STATUS_PERMISSION && !url.is_set ? STATUS_OK : status;
 }
 
@@ -274,7 +274,7 @@ void start_prefer_running_cluster(struct options *options)
     }
 }
 
-/* --- The archive --- */
+/* --- Checking the archive and mirror settings --- */
 
 static enum status check_keys(const struct options *options, struct error *error)
 {
@@ -292,7 +292,8 @@ static enum status check_keys(const struct options *options, struct error *error
     return STATUS_OK;
 }
 
-/* A temporary member often shares its settings with the voters, but keeps no archive or mirror. */
+/* Turn off the archive and the mirror. A temporary member keeps neither, but often shares its
+ * settings with the voters. */
 static void ignore_archive(struct options *options)
 {
     replace(&options->archive, "none");
@@ -317,7 +318,7 @@ static enum status check_archive(struct options *options, struct error *error)
     return check_keys(options, error);
 }
 
-/* --- The certificate --- */
+/* --- Checking the TLS certificate --- */
 
 static enum status check_certificate(const struct options *options, struct error *error)
 {
@@ -336,7 +337,8 @@ struct repair_options start_repair_options(const struct options *options)
                                    .is_temporary = options->temporary};
 }
 
-/* --check-config must accept a directory that is marked as damaged if the next start repairs it. */
+/* If the next start will repair the directory, read @identity despite the damage marker, and
+ * return true. This lets --check-config accept such a directory. */
 static bool find_identity_before_repair(const struct options *options, struct identity *identity)
 {
     const struct repair_options repair = start_repair_options(options);
@@ -396,8 +398,8 @@ enum status start_prepare(struct options *options, struct error *error)
         status = read_directory(options, identity, error);
     }
     if (status == STATUS_OK) {
-        /* An invited node must join. Its invitation passes the encryption check, so a cluster
-         * that it formed itself would have no key. */
+        /* An invited node must join, even with --initial-cluster. The invitation satisfies the
+         * encryption check, so a cluster that the node formed itself would have no key. */
         must_join = identity->stage == IDENTITY_EMPTY && options->invitation != NULL &&
                     options->join != NULL;
         status = read_rejoin(options, &must_join, error);
@@ -409,7 +411,7 @@ enum status start_prepare(struct options *options, struct error *error)
         status = settle_peer_address(options, identity, error);
     }
     if (must_join) {
-        /* Not earlier, because settle_peer_address() may take the address from the list. */
+        /* Drop --initial-cluster only now, because settle_peer_address() reads it. */
         ignore_initial_cluster(options);
     }
     if (status == STATUS_OK) {

@@ -1,14 +1,14 @@
-/* Checks before a node starts: validates everything that needs no network, and determines the
- * addresses to advertise. --check-config runs only these checks. */
+/* Checks before a node starts. start_prepare(), which --check-config also runs, validates the
+ * settings without using the network, and determines the addresses to advertise. */
 #ifndef HOLDFAST_DAEMON_START_H
 #define HOLDFAST_DAEMON_START_H
 
 #include "daemon/settings/options.h"
 #include "raft/repair/repair.h"
 
-/* Validate and complete @options. Sets authority to that file's path, even if it does not exist
- * yet. Sets api_advertise and peer_advertise if the node listens on a wildcard address such as
- * 0.0.0.0, which others cannot connect to. Appends to options->warnings.
+/* Validate and complete @options. Sets authority to the path of the authority file, even if it does
+ * not exist yet. Sets api_advertise and peer_advertise if the node listens on a wildcard address
+ * such as 0.0.0.0, which others cannot connect to. Appends to options->warnings.
  *
  * These errors concern the data directory: STATUS_CORRUPT if it is damaged, STATUS_CLOSED if its
  * node was removed, STATUS_MISMATCH if it belongs to another node or cluster, and

@@ -21,8 +21,8 @@ static bool exists(const char *directory, const char *entry)
     return is_there;
 }
 
-/* The marker permits deleting all data, so only an empty regular file counts, and not an
- * operator's directory or notes with the same name. */
+/* True if @directory has the marker of a temporary member. The marker permits deleting all data,
+ * so only an empty regular file counts, not an operator's directory or notes of the same name. */
 static bool has_mark(const char *directory)
 {
     char *path = files_join(directory, FILE_MARK);

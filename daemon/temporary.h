@@ -15,7 +15,7 @@
 
 /* Check the directory without changing it. Sets *@is_marked if it belongs to a temporary member.
  * Returns STATUS_INVALID if @is_temporary is set but the directory has a permanent member's data,
- * or the reverse. */
+ * or if it is not set but the directory is marked. */
 MUST_USE enum status temporary_check(const char *directory, bool is_temporary, bool *is_marked,
                                      struct error *error);
 
