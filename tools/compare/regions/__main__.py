@@ -1,4 +1,4 @@
-"""Runs the rounds of `tools/bench-compare regions`, which documents and checks the arguments."""
+"""Entry point of `tools/bench-compare regions`. That script documents and checks the arguments."""
 
 import argparse
 import itertools
@@ -37,7 +37,7 @@ def parse_arguments() -> argparse.Namespace:
 
 
 def compare(options: argparse.Namespace, round_trip_ms: int) -> list[str]:
-    """Print the table for one round trip, and return what failed."""
+    """Measure all systems at this round-trip time, print the table, and return the failures."""
     kinds: list[type[System]] = [Holdfast, EncryptedHoldfast]
     if options.etcd == "true":
         kinds.append(Etcd)

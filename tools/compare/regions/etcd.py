@@ -1,4 +1,4 @@
-"""etcd with its default timeouts, and without TLS. Its standby is a learner."""
+"""Runs an etcd cluster with default timeouts and without TLS. A learner acts as the standby."""
 
 import base64
 from collections.abc import Sequence
@@ -45,7 +45,9 @@ class Etcd(System):
     def start_standby(self) -> None:
         learner = {"peerURLs": [_peer_url(STANDBY)], "isLearner": True}
         request(VOTERS[0], "POST", "/v3/cluster/member/add", learner)
-        for node in VOTERS:  # The learner exits if it contacts a voter that does not know it yet.
+        # Write through each voter, so that all have applied the new membership. The learner exits
+        # if it contacts a voter that does not know it yet.
+        for node in VOTERS:
             self.wait_for_write(node)
         self._start(STANDBY, [*VOTERS, STANDBY], "existing")
 

@@ -1,4 +1,4 @@
-"""Holdfast with its default settings. Clients always use plain HTTP, as etcd's do."""
+"""Runs a Holdfast cluster with default settings. Clients always use plain HTTP, as etcd's do."""
 
 import json
 from functools import partial

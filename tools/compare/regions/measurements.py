@@ -1,4 +1,4 @@
-"""The measurements of one system at one round trip. Each yields rows of the table."""
+"""Measures one system's latency, throughput, failover and standby lag at one round-trip time."""
 
 import dataclasses
 import statistics
@@ -80,13 +80,13 @@ class Measurements:
         return result.p50_ms / self._line.round_trip_ms
 
     def _throughput(self, leader: int) -> Rows:
-        warmup_s = 0.3 + 10 * self._round_trip_s  # For TCP's slow start.
+        warmup_s = 0.3 + 10 * self._round_trip_s  # Wait for TCP's slow start to end.
         seconds = self._seconds * max(1, 10 * self._round_trip_s)
         small = measure(self._system, leader, Load("put", MANY_CLIENTS, warmup_s, seconds))
         yield f"writes/s, {MANY_CLIENTS} clients", small.per_s
 
         self._system.sites.connect(Line(self._line.round_trip_ms, mbit_per_s=MBIT_PER_S))
-        # TCP overshoots the bandwidth limit once, and recovers slowly.
+        # Warm up for longer, because TCP overshoots the bandwidth limit once, and recovers slowly.
         warmup_s += 20 * self._round_trip_s
         bulk = measure(
             self._system, leader, Load("put", BULK_CLIENTS, warmup_s, seconds, BULK_BYTES)
@@ -120,7 +120,8 @@ class Measurements:
         yield "write at the leader, round trips", self._latency(leader, "put", 1)
         yield "the same with 64 clients", self._latency(leader, "put", 64)
         yield "write at a follower, round trips", self._latency(follower, "put", 1)
-        # Do this early, so that all nodes have reconnected before the next failure.
+        # Cut off the leader before measuring throughput, so that all nodes have reconnected by the
+        # time that _kill_leader() runs.
         cut_off_ms = self._cut_off_leader()
         yield from self._throughput(self._settled_roles()[0])
         yield "failover, leader cut off, ms", cut_off_ms

@@ -108,13 +108,13 @@ class Sites:
         return int(rest)
 
     def wrapper(self, site: int) -> list[str]:
-        """Put this before a command line to run it at a site."""
+        """Returns the command prefix that runs a program in the site's network namespace."""
         return ["nsenter", f"--net={self._paths[site]}"]
 
     def connect(
         self, line: Line, some: Iterable[int] | None = None, others: Iterable[int] | None = None
     ) -> None:
-        """Set the lines between two groups of sites. Each group defaults to all sites."""
+        """Apply `line` to all links between two groups of sites. Each defaults to all sites."""
         values = f"{line.round_trip_ms / 2} {line.jitter_ms} {line.mbit_per_s} {line.loss_percent}"
         for one, other in itertools.product(some or [0], others or [0]):
             self._command(f"line {one} {other} {values}")

@@ -18,7 +18,7 @@ from .sites import Sites, address
 
 VOTERS = (1, 2, 3)
 STANDBY = 4
-API_PORT = 7080  # Both ports are free, because each site is a new network namespace.
+API_PORT = 7080  # Fixed ports are safe, because each site is a new network namespace.
 PEER_PORT = 7081
 PATIENCE_S = 30
 
@@ -104,7 +104,7 @@ class System(abc.ABC):
 
     @abc.abstractmethod
     def read_mark(self, node: int) -> int:
-        """Read the number of write_mark() from the node's local state."""
+        """Read the number that write_mark() stored, from the node's local state (a stale read)."""
 
     @abc.abstractmethod
     def load(self, node: int, load: Load) -> Result:
