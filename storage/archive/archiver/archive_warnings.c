@@ -34,7 +34,8 @@ static bool find_space(const struct archiver_status *statuses, size_t n, char *t
     return false;
 }
 
-/* Warn only if no repository has room: a small local one beside a large shared one is normal. */
+/* Warn only if no repository has room for the configured retention, because a small local
+ * repository beside a large shared one is normal. */
 static bool find_retention(const struct archiver_status *statuses, size_t n, char *text)
 {
     const struct archiver_status *best = NULL;
@@ -81,8 +82,8 @@ static bool find_restore(const struct archiver_status *statuses, size_t n, char 
     return false;
 }
 
-/* If there is a shared repository, the local one causes no warning after a restore, because it
- * never has the backups of the cluster that this one was restored from. */
+/* Warn if new writes cannot be restored, after damage or in a newly restored cluster. In the latter
+ * case, a local repository lacks the old cluster's backups, so skip it if a shared one exists. */
 static bool find_exposed(const struct archiver_status *statuses, size_t n, char *text)
 {
     bool has_shared = false;

@@ -1,8 +1,9 @@
-/* Chooses the archiver's next job (job.h), and handles its result. One job runs at a time.
+/* Runs the archiver's jobs (job.h), one at a time, and handles their results. archiver_turn.c
+ * starts them as follows:
  *
  *   a test restore is due      JOB_TEST
- *   a full backup is due       JOB_EXPORT_LIVE for a small state, a first backup or a gap; else
- *                              JOB_RESTORE, then JOB_EXPORT_COPY
+ *   a full backup is due       JOB_EXPORT_LIVE for a small state, a first backup, a gap or damage;
+ *                              else JOB_RESTORE, which is followed by JOB_EXPORT_COPY
  *
  * Failures:
  * - If the copy cannot be restored, is damaged or does not fit, JOB_EXPORT_LIVE runs instead. If
@@ -24,15 +25,17 @@
 
 #define RETRY_MS      1000u
 #define RETRY_MOST_MS 60000u
-#define RELOCK_TURNS  3u /* Turns to wait before relocking, so other archivers get the lock. */
-#define HOUR_MS       (3600ull * 1000)
-/* How long jobs on a large state retry, so that a short outage does not discard hours of work. */
+/* Iterations to wait before locking the work directory again, so other archivers get the lock. */
+#define RELOCK_TURNS 3u
+#define HOUR_MS      (3600ull * 1000)
+/* How long a job on a large state retries a failing repository, so that a short outage does not
+ * discard hours of work. */
 #define LARGE_PATIENCE_MS (HOUR_MS / 2)
 
-/* --- One large copy at a time, for all archivers of the node --- */
+/* --- The lock that limits a node's archivers to one restored copy of a large state --- */
 
-/* Returns false only if another archiver holds the lock. On a file system without working locks,
- * several archivers may therefore have a copy at once. */
+/* Try to lock the work directory. Returns false only if another archiver holds the lock. Other
+ * errors count as success, so without working locks several archivers may have a copy at once. */
 static bool lock_work_directory(const struct archiver *archiver, int operation, int *fd)
 {
     *fd = open(archiver->work_directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -56,7 +59,7 @@ bool archiver_other_has_copy(const struct archiver *archiver)
     return is_locked;
 }
 
-/* --- Results --- */
+/* --- Handling a job's result --- */
 
 static void set_job_activity(struct archiver *archiver, enum archiver_activity activity)
 {
@@ -75,7 +78,8 @@ void archiver_end_jobs(struct archiver *archiver)
         jobs->relock_ms = clock_ms() + RELOCK_TURNS * archiver_turn_ms(archiver);
     }
     unlock_work_directory(&jobs->lock_fd);
-    /* Make pruning reload the catalog: its orphan segments may now belong to a complete backup. */
+    /* Make the next pruning reload the catalog. Segments that the old catalog lists as orphans may
+     * now belong to a complete backup, and must not be deleted. */
     archiver->prunes_on = false;
     jobs->running = NULL;
     jobs->kind = JOB_NONE;
@@ -204,7 +208,8 @@ static void finish_restore(struct archiver *archiver, const struct job_result *r
     }
 }
 
-/* Finish a full backup. Check the new listing first: the repository may have lost some objects. */
+/* Finish a full backup. It counts as failed unless the reloaded catalog lists all its objects,
+ * because the repository may have lost some. */
 static void finish_export(struct archiver *archiver, const struct job_result *result)
 {
     const struct catalog_full *full = find_full(archiver, result->full_directory);
@@ -247,7 +252,7 @@ enum status archiver_finish_job(struct archiver *archiver, struct error *error)
             return status;
         }
     }
-    /* Keep reporting the job's activity until this turn ends. */
+    /* Keep the job's activity in the status until the archiver's current iteration ends. */
     archiver_set_activity(archiver, archiver->job_activity);
     result = *job_result(jobs->running);
     job_close(jobs->running);
@@ -273,7 +278,8 @@ enum status archiver_finish_job(struct archiver *archiver, struct error *error)
 
 #define VERIFY_RANGE_MS (24 * HOUR_MS)
 
-/* Pick a random time within the last day, so that every kind of restore path gets tested. */
+/* Pick the time to restore at random within the last day, so that the tests cover different
+ * combinations of backups. */
 static uint64_t draw_point_ms(struct archiver *archiver)
 {
     const struct catalog *catalog = &archiver->catalog;
@@ -309,7 +315,7 @@ bool archiver_verify_is_due(struct archiver *archiver)
     return true;
 }
 
-/* --- Starting --- */
+/* --- Starting a job --- */
 
 /* Choose the point to restore, and protect the backups that it needs from pruning. */
 static enum status plan_restore(struct archiver *archiver, struct job_options *options,
@@ -360,12 +366,13 @@ static enum status launch(struct archiver *archiver, struct error *error)
     if (status != STATUS_OK) {
         return status;
     }
-    /* Date the backup by its contents, so that retention removes erased data on time. */
+    /* A backup's date is when its contents were current, so that retention removes erased data on
+     * time. JOB_EXPORT_COPY therefore keeps the time of the JOB_RESTORE before it. */
     if (jobs->kind != JOB_EXPORT_COPY) {
         const uint64_t time_ms = archiver_time_ms(archiver);
 
         jobs->contents_ms = time_ms > position.time_ms ? time_ms : position.time_ms;
-        /* Avoid 0, which stands for an unreadable manifest. */
+        /* Avoid the time 0, which in the catalog means that a backup's manifest is unreadable. */
         jobs->contents_ms += jobs->contents_ms == 0;
     }
     options.full.now_ms = jobs->contents_ms;

@@ -2,14 +2,14 @@
  * transactions may be missing, and a directory or bucket may be rolled back to an earlier copy.
  * Continuing the chain after lost backups would leave a gap that only a restore reveals.
  *
- * Such a loss affects the newest objects, so checking the last one is enough. It is checked in each
- * interval, and after each new incremental backup, because the server may have changed during the
- * upload. If it is gone, the catalog is reloaded, and the chain continues at its current end: from
- * the journal if possible, or else with a full backup.
+ * Such a loss affects the newest objects, so checking the last one is enough. It is checked every
+ * schedule.delta_ms, and after each new incremental backup, because the server may have changed
+ * during the upload. If it is gone, the catalog is reloaded, and the chain continues at its current
+ * end: from the journal if possible, or else with a full backup.
  *
  * A damaged object cannot be rewritten, because names are never reused. Instead, a new full backup
- * makes it unnecessary. Each interval checks the header of the newest incremental backup, and that
- * the newest full backup exists. Merging and test restores read the rest. */
+ * makes it unnecessary. The periodic check reads the newest incremental backup's header, and checks
+ * that the newest full backup exists. Other damage is found by merging and by test restores. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -57,7 +57,7 @@ void archiver_note_damage(struct archiver *archiver, uint64_t index, const char 
     if (index == 0) {
         chain_state_trust_full(&archiver->chain, false);
     } else if (index > archiver->status.last_full.index) {
-        /* UINT64_MAX means the last incremental backup, whose end the listing does not show. */
+        /* The last incremental backup's end is listed as UINT64_MAX, so use the chain's end. */
         chain_state_note_hole(&archiver->chain, index == UINT64_MAX ? end_index : index);
     } else {
         return;
@@ -72,8 +72,8 @@ void archiver_note_damage(struct archiver *archiver, uint64_t index, const char 
     }
 }
 
-/* Report a broken or missing newest full backup. @last_full, the newest before the reload, is
- * reliable only while this node is the one that archives (known_index != 0). */
+/* Report a broken or missing newest full backup. @last_full was the newest before the catalog was
+ * reloaded. Its absence counts as a loss only while this node is the writer (known_index != 0). */
 static void note_lost_full(struct archiver *archiver, const struct catalog_full *last_full)
 {
     const struct catalog *catalog = &archiver->catalog;
@@ -95,7 +95,8 @@ void archiver_note_losses(struct archiver *archiver, const struct catalog_full *
     uint64_t known_index = archiver->known_index;
 
     if (archiver->chain.hole_index > catalog_highest_index(catalog)) {
-        chain_state_forget_hole(&archiver->chain); /* The backups after the hole are gone too. */
+        /* The chain no longer reaches the unusable entries, so forget them. */
+        chain_state_forget_hole(&archiver->chain);
     }
     note_lost_full(archiver, last_full);
     archiver->known_index = archiver_end_of_chain(archiver);

@@ -6,7 +6,8 @@
 #include "storage/schema/feature.h"
 
 /* Return STATUS_NOT_FOUND unless this repository can restore the old cluster up to @parent. The
- * original restore does not prove that, because it may have continued a copy from after a gap. */
+ * original restore does not prove that: it may have started from an existing copy of the state,
+ * and never have read the earlier backups. */
 static enum status find_old_chain(struct archiver *archiver, const struct parent *parent,
                                   struct error *error)
 {

@@ -43,7 +43,7 @@ static enum status prune_chain(struct archiver *archiver, uint64_t id, struct er
 
     names_base(archiver->cluster_id, id, base);
     if (strcmp(base, archiver->base) == 0) {
-        return STATUS_OK; /* Keep the active chain: this node itself is being removed. */
+        return STATUS_OK; /* This node itself was removed; keep the chain that it still writes. */
     }
     status = catalog_load(archiver->repository, base, archiver->options.keys, &catalog, error);
     if (status != STATUS_OK) {

@@ -1,15 +1,16 @@
-/* Computes the effective retention (retention_delay.h), and records --archive-retention in marker
+/* Applies the effective retention (retention_delay.h), and records --archive-retention in marker
  * objects ("marks") in the repository.
  *
- * Only the chosen writer records a change, so a node that temporarily takes over, or makes one
- * requested backup, never shortens the retention. */
+ * Only the node that was chosen to archive records a change. So a node that temporarily takes over,
+ * or makes one requested backup, never shortens the retention. */
 #include "base/os/clock.h"
 #include "base/os/log.h"
 #include "storage/archive/archiver/archiver_private.h"
 #include "storage/archive/backup/marks.h"
 #include "storage/archive/retention/retention_delay.h"
 
-/* The setting in whole days. 0 means less than a day, which is neither recorded nor delayed. */
+/* --archive-retention in whole days. A retention below one day gives 0; it gets no mark, and
+ * applies without delay. */
 static unsigned setting_days(const struct archiver *archiver)
 {
     return (unsigned)(archiver->options.retention.deltas_ms / RETENTION_DAY_MS);
@@ -46,7 +47,7 @@ void archiver_note_retention(struct archiver *archiver)
     const uint64_t now_ms = archiver_time_ms(archiver);
     const uint64_t prune_ms = archiver->options.schedule.prune_ms;
     const struct retention_delay delay = delay_at(archiver, now_ms);
-    /* After a delay ends, the backups that it protected remain until the next pruning. */
+    /* The retention that applied one pruning interval ago, whose backups may still exist. */
     const uint64_t kept_ms =
         delay_at(archiver, now_ms > prune_ms ? now_ms - prune_ms : 0).days * RETENTION_DAY_MS;
     const size_t n = catalog->n_retentions;
@@ -70,8 +71,9 @@ void archiver_note_retention(struct archiver *archiver)
     archiver_unlock(archiver);
 }
 
-/* Set was_full only if the repository itself is out of space. A full local disk says nothing about
- * a remote repository, and the node's local repository frees space by itself. */
+/* Set was_full, which skips the delay of a lowered retention, only if the repository itself is out
+ * of space. A full local disk does not count for a repository on another disk, nor for the node's
+ * local repository, which prunes itself when space is short. */
 void archiver_note_no_space(struct archiver *archiver, bool is_repository_full)
 {
     if (is_repository_full || (!archiver->is_local && archiver_shares_disk(archiver))) {
@@ -79,7 +81,8 @@ void archiver_note_no_space(struct archiver *archiver, bool is_repository_full)
     }
 }
 
-/* Wait until cluster time is current, because a mark with a stale time would shorten the delay. */
+/* True if a changed retention may be recorded now. Cluster time must be current, because a mark
+ * with a stale time would let a lower retention apply too early. */
 static bool may_record_change(const struct archiver *archiver)
 {
     const struct archiver_options *options = &archiver->options;

@@ -13,8 +13,8 @@
 
 /* A job's overhead: one segment in a work file, and one segment of margin above the reserve. */
 #define JOB_BYTES (2ull * REPOSITORY_OBJECT_BYTES)
-/* Incremental backups may use the disk reserve until only 1/DELTA_RESERVE_PARTS of it is free,
- * because client writes also continue within the reserve. */
+/* Incremental backups may use the reserved disk space (reserve_bytes) until only
+ * 1/DELTA_RESERVE_PARTS of it is free, because client writes also continue within the reserve. */
 #define DELTA_RESERVE_PARTS 8u
 
 static uint64_t minus(uint64_t a, uint64_t b)
@@ -74,8 +74,9 @@ bool archiver_shares_disk(const struct archiver *archiver)
            work.st_dev == repository.st_dev;
 }
 
-/* In a repository on this disk, the backup takes space permanently. It may then use the reserve
- * only if it would fit above the reserve once the temporary files are gone. */
+/* Check that an incremental backup of @bytes fits on the disk. It may use part of the reserved
+ * space. But if the repository is on this disk, the backup stays there, so that is allowed only if
+ * the reserve will be free again once the temporary files are gone. */
 enum status archiver_want_room_for_delta(const struct archiver *archiver, uint64_t bytes,
                                          struct error *error)
 {
@@ -86,7 +87,7 @@ enum status archiver_want_room_for_delta(const struct archiver *archiver, uint64
     return want_room(archiver, 2 * bytes, archiver->options.reserve_bytes / parts, error);
 }
 
-/* --- Jobs --- */
+/* --- Disk space for jobs --- */
 
 static uint64_t needed_bytes(const struct archiver *archiver, enum job_kind kind)
 {
@@ -95,7 +96,8 @@ static uint64_t needed_bytes(const struct archiver *archiver, enum job_kind kind
     if (kind == JOB_TEST || kind == JOB_RESTORE) {
         return JOB_BYTES + sizes->copy_bytes;
     }
-    /* A full backup needs local space if it is stored on this disk, or spools the live state. */
+    /* A full backup needs local space if it is stored on this disk, or if it is made from the live
+     * state, which may be written to a work file first. */
     return JOB_BYTES +
            (kind == JOB_EXPORT_LIVE || archiver_shares_disk(archiver) ? sizes->full_bytes : 0);
 }
@@ -121,7 +123,8 @@ static uint64_t removable_bytes(const struct archiver *archiver)
     return bytes;
 }
 
-/* True if only temporary files keep the job from fitting, until JOB_SPACE_WAIT_MS has passed. */
+/* True if the job should wait, because it will fit once the temporary files (snapshots and exports)
+ * are gone. Returns false after it has waited for JOB_SPACE_WAIT_MS. */
 static bool waits_for_temporary(struct archiver *archiver, uint64_t bytes)
 {
     struct archiver_jobs *jobs = &archiver->jobs;
@@ -160,7 +163,7 @@ enum status archiver_make_room(struct archiver *archiver, enum job_kind kind, st
 
 /* --- The forecast --- */
 
-/* Add 10%, so that the warning comes before the failure. */
+/* Add 10%, so that the low-space warning appears before a backup fails. */
 static uint64_t with_margin(uint64_t bytes)
 {
     return bytes + bytes / 10;
@@ -176,7 +179,7 @@ static uint64_t peak_bytes(const struct archiver *archiver)
     if (!archiver->is_large || catalog->n_fulls == 0) {
         return needed_bytes(archiver, JOB_EXPORT_LIVE);
     }
-    /* Once the restore has verified a newer backup, the previously verified one can be pruned. */
+    /* Subtract the last verified backup: it can be pruned once JOB_RESTORE verifies a newer one. */
     if (archiver_gives_space_back(archiver) && tested + 1 < catalog->n_fulls &&
         !catalog->fulls[tested].is_pinned) {
         export_bytes = minus(export_bytes, catalog->fulls[tested].bytes);

@@ -73,15 +73,15 @@ enum status archiver_watch_other(struct archiver *archiver, struct error *error)
     archiver->marks.was_full = false;
     archiver->marks.skips_delay = false;
     archiver_give_up_merge(archiver);
-    /* Always check after a failure, because a turn without the check would count as a recovery. */
+    /* After a failure, check without waiting: returning STATUS_OK would be logged as a recovery. */
     if (archiver->n_retries == 0 && clock_ms() < archiver->watch_due_ms) {
         return STATUS_OK;
     }
     archiver->watch_due_ms = clock_ms() + archiver->options.schedule.stand_in_ms / 4;
-    archiver->known_index = 0; /* Only the writer reports losses. */
+    archiver->known_index = 0; /* Disable the detection of lost backups, which the writer does. */
     status = check_writer(archiver, error);
     archiver->known_index = 0;
-    /* Reload before writing, because the other node keeps changing the chain. */
+    /* Force a catalog reload before this node writes: the other node keeps changing the chain. */
     chain_state_note(&archiver->chain, CHAIN_FORGOTTEN);
     return status == STATUS_OK ? archiver_forecast(archiver, error) : status;
 }

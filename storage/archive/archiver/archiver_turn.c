@@ -16,15 +16,15 @@ static bool delta_is_due(const struct archiver *archiver, bool is_forced)
             archiver->lag.bytes >= DELTA_BYTES);
 }
 
-/* Make all incremental backups that are due. Stops at the journal's end at the time of the call, so
- * that the turn ends even under constant writes. */
+/* Make all incremental backups that are due. Stops at the index where the journal ended at the time
+ * of the call, so that this returns even under constant writes. */
 static enum status make_deltas(struct archiver *archiver, bool is_forced, struct error *error)
 {
     struct journal_statistics journal;
     enum status status = STATUS_OK;
 
     journal_statistics(archiver->options.journal, &journal);
-    /* Check the chain's end again, because the journal may have just reached it. */
+    /* If the chain's history is unconfirmed, compare again: the journal may have caught up. */
     if (archiver->chain.history != CHAIN_OWN) {
         status = archiver_check_end(archiver, error);
         /* Callers would mistake STATUS_NOT_FOUND for a gap in the journal. */
@@ -49,9 +49,9 @@ static bool can_skip_gap(struct archiver *archiver)
            archiver_journal_continues(archiver, index);
 }
 
-/* Continue the chain at the newest full backup. A damaged incremental backup seems to extend past
- * it until another one follows. In that case the next one starts with the full backup's last entry,
- * so that it can be written without waiting for a new write. */
+/* Continue the chain after a gap, at the newest full backup. If the last incremental backup is
+ * damaged, its end is unknown until another follows it, so it seems to extend past the full backup.
+ * In that case, start the next one an entry earlier, so that it need not wait for a new write. */
 static void skip_gap(struct archiver *archiver)
 {
     const uint64_t damaged_index = archiver->catalog.end_damage_index;
@@ -78,7 +78,7 @@ static enum status continue_chain(struct archiver *archiver, bool is_forced, str
     const bool is_damaged = archiver->catalog.end_damage_index != 0;
     enum status status = make_deltas(archiver, is_forced || had_gap || is_damaged, error);
 
-    /* The previous writer may have continued the chain since the catalog was loaded. */
+    /* Before declaring a gap, reload the catalog: the previous writer may have added backups. */
     if (status == STATUS_NOT_FOUND && !had_gap && !is_damaged && !archiver->is_local) {
         status = archiver_load_catalog(archiver, error);
         if (status != STATUS_OK) {
@@ -148,8 +148,8 @@ void archiver_lift_journal_limit(struct archiver *archiver, bool is_archiving)
     }
 }
 
-/* True if this node should start a full backup. A node that has temporarily taken over starts one
- * only on request, or if the chosen writer fails to write. */
+/* True if this node should start a full backup. A node that was not chosen to archive starts one
+ * only on request, or if one is urgent and this node substitutes for a failing writer. */
 static bool wants_full(const struct archiver *archiver, bool is_chosen)
 {
     const struct archiver_options *options = &archiver->options;
@@ -176,7 +176,8 @@ static enum status back_up(struct archiver *archiver, const struct archiver_turn
     const bool begins_full =
         wants_full(archiver, turn->is_chosen) && !archiver_other_has_copy(archiver);
     const bool is_test_due = may_test && archiver_verify_is_due(archiver);
-    /* The chain must reach the newest full backup: a test restore may choose a point before it. */
+    /* Before a test restore, extend the chain to the newest full backup, because the test may
+     * restore a point just before that backup. */
     const bool is_forced =
         begins_full || turn->is_asked ||
         (is_test_due && archiver->status.last_full.index > archiver_end_of_chain(archiver));
@@ -203,7 +204,7 @@ static enum status back_up(struct archiver *archiver, const struct archiver_turn
     return STATUS_OK;
 }
 
-/* --- The turn --- */
+/* --- One iteration of the archiver --- */
 
 static enum status check_chain(struct archiver *archiver, bool is_asked, struct error *error)
 {

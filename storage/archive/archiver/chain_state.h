@@ -13,7 +13,7 @@ enum chain_history {
 };
 
 enum chain_event {
-    CHAIN_FORGOTTEN, /* A turn failed, or another node may have written. */
+    CHAIN_FORGOTTEN, /* An archiver iteration failed, or another node may have written. */
     CHAIN_LOADED,
     CHAIN_DOUBTED, /* The chain's end has moved, or is ahead of the journal. */
     CHAIN_MATCHED,
@@ -32,12 +32,15 @@ struct chain_state {
     /* Since when the chain has had another history, or 0. Guarded by the archiver's mutex. */
     uint64_t foreign_since_ms;
     bool has_gap;
-    uint64_t hole_index; /* Entries up to this index are unusable; a full backup must reach it. */
-    bool distrusts_full; /* The newest full backup is suspect, until the next one is made. */
+    /* The highest index at which the backups are known to be unusable, or 0. The chain counts as
+     * damaged until a full backup has at least this index. */
+    uint64_t hole_index;
+    bool distrusts_full; /* The newest full backup is unusable; cleared by the next one. */
 };
 
 void chain_state_note(struct chain_state *state, enum chain_event event);
-/* Record when the condition began: keep the first @now_ms until a call with @is_so false. */
+/* Update ahead_since_ms or foreign_since_ms: set it to @now_ms when @is_so becomes true, and to 0
+ * when @is_so is false. */
 void chain_state_note_ahead(struct chain_state *state, bool is_so, uint64_t now_ms);
 void chain_state_note_foreign(struct chain_state *state, bool is_so, uint64_t now_ms);
 void chain_state_note_gap(struct chain_state *state, bool has_gap);

@@ -45,8 +45,8 @@ static bool is_canceled(void *data)
 }
 
 /* Recheck the free space, because the archiver only estimated the job's needs, and clients keep
- * writing. If temporary files use the missing space, the job waits for them, except for
- * JOB_EXPORT_LIVE, which holds a read transaction on the live state. */
+ * writing. If deleting the temporary files would free enough, wait until they are gone.
+ * JOB_EXPORT_LIVE fails instead of waiting, because it holds a read transaction on the state. */
 static enum status check_space(struct job *job, struct error *error)
 {
     const struct job_options *options = &job->options;
@@ -68,7 +68,8 @@ static enum status check_space(struct job *job, struct error *error)
                              options->reserve_bytes >> 20);
         }
         clock_sleep_ms(LONGEST_SLEEP_MS);
-        job->begun_ms += LONGEST_SLEEP_MS; /* Forecasts must not include the wait. */
+        /* Exclude the wait from the job's duration, which forecasts use. */
+        job->begun_ms += LONGEST_SLEEP_MS;
     }
 }
 
@@ -151,8 +152,8 @@ static enum status check_from(const struct chain_reader *chain, const struct cat
                      check->index + 1);
 }
 
-/* Read all backups that the newest point needs. A test restore stops at a random point, but
- * disaster recovery needs the newest one. */
+/* Read all backups that a restore of the newest point needs. The test restore may not read them,
+ * because it stops at a random point, but disaster recovery depends on them. */
 static enum status check_newest(struct job *job, struct error *error)
 {
     struct check check = {.job = job};

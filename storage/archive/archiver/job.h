@@ -8,15 +8,15 @@
 #include "base/os/files.h"
 #include "storage/archive/backup/full.h"
 
-/* How long a job waits for temporary files to release disk space. It then fails, so that an endless
- * series of downloads cannot stop the backups without a warning. */
+/* How long a job waits for temporary files (snapshots and exports) to release disk space. It then
+ * fails, so that an endless series of downloads cannot stop the backups without a warning. */
 #define JOB_SPACE_WAIT_MS (3600ull * 1000)
 
 struct job;
 
 enum job_kind {
     JOB_NONE,
-    JOB_TEST,        /* Verify the newest point's backups, then restore a copy and remove it. */
+    JOB_TEST,        /* Read the latest backups, then restore a copy and remove it. */
     JOB_RESTORE,     /* Restore a copy, and keep it if that succeeds. */
     JOB_EXPORT_COPY, /* Make a full backup of the copy, and remove the copy. */
     JOB_EXPORT_LIVE, /* Make a full backup of the live state. */
