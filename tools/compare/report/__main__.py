@@ -1,4 +1,6 @@
-"""Measures the named parts, or else the missing ones. Writes the pages once no part is missing."""
+"""Runs the benchmarks in --parts, or else those without a result. Once all have one, writes their
+figures into the manual.
+"""
 
 import argparse
 import fcntl

@@ -12,7 +12,10 @@ _BLOCK = re.compile(r"(<!--measured:(\w+)-->)(?:(?!<!--).)*(<!--end-->)", re.DOT
 
 
 def write(top: Path, blocks: dict[str, str]) -> None:
-    """Changes no page unless the blocks and the markers match one to one."""
+    """Inserts each block at the marker of its name in the pages.
+
+    Raises Failed, and changes no page, unless blocks and markers match one to one.
+    """
     texts = {top / page: (top / page).read_text(encoding="utf-8") for page in PAGES}
     places = [found[2] for text in texts.values() for found in _BLOCK.finditer(text)]
     for name in sorted({*blocks, *places}):

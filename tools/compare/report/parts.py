@@ -31,18 +31,21 @@ PARTS = {
     **dict.fromkeys(RECOVERIES, "tools/bench-recovery"),
 }
 
-# Results stay valid while only these paths change. None of them is part of what is measured.
+# Changes to these paths do not invalidate saved results, because they hold no code under test.
 UNMEASURED = ("**/*.md", "**/test/**", "**/tests/**", "tools/compare/**", "clients/*/bench/**")
 
 
 def _changes_since(top: Path, commit: str) -> list[str]:
-    git = ["git", "-c", "safe.directory=*", "-C", str(top)]  # Root may use another user's clone.
+    git = ["git", "-c", "safe.directory=*", "-C", str(top)]  # The clone may be another user's.
     paths = [f":(exclude,glob){pattern}" for pattern in UNMEASURED]
     return run([*git, "diff", "--name-only", commit, "--", *paths]).splitlines()
 
 
 def built_commit(top: Path, build: Path) -> str:
-    """Returns the build's commit. It must match the source tree, from which the clients run."""
+    """Returns the build's commit. Raises Failed if it is dirty or differs from the source tree.
+
+    The two must match, because the benchmarks run the client libraries from the source tree.
+    """
     found = re.search(r"\+([0-9a-f]+)(\.dirty)?", run([build / "holdfastd", "--version"]))
     if not found or found[2] or _changes_since(top, found[1]):
         raise Failed(
@@ -98,7 +101,7 @@ class Results:
         return [part for part in PARTS if not self.output(part)]
 
     def measure(self, part: str, flags: list[str]) -> bool:
-        """An earlier result is replaced only if the benchmark succeeds."""
+        """Runs the part's benchmark. If it succeeds, saves its output and returns True."""
         with subprocess.Popen(
             [*PARTS[part].split(), *flags],
             cwd=self._top,

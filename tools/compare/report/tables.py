@@ -1,4 +1,8 @@
-"""The tables of the manual. Each function yields the header and rows for the marker of its name."""
+"""Builds the manual's tables from the benchmarks' output.
+
+Each function decorated with @from_parts yields the header and the rows of one table. The table
+goes to the marker <!--measured:NAME-->, where NAME is the function's name.
+"""
 
 import statistics
 from collections.abc import Callable, Iterator, Sequence
@@ -27,12 +31,12 @@ ENDINGS = {
 
 
 def from_parts(*parts: str) -> Callable[[Callable[..., Rows]], None]:
-    """Registers a table. Its function receives the outputs of these parts."""
+    """Registers the decorated function as a table. It is called with the outputs of these parts."""
     return lambda function: _tables.update({function: parts})
 
 
 def blocks(results: Results) -> dict[str, str]:
-    """The Markdown for each marker."""
+    """Returns the Markdown to insert into the manual, by the name of its marker."""
     outputs = {part: Output(part, results.output(part)) for part in PARTS}
     texts = {"machine": f"Commit `{results.commit}` was measured on {results.machine}."}
     for function, parts in _tables.items():
