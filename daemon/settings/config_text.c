@@ -56,9 +56,9 @@ static bool starts_with(struct slice text, const char *start)
     return slice_starts_with(text, slice_of_string(start));
 }
 
-/* The size in bytes of the blank at the start of @text, or 0. A blank is ASCII whitespace other
- * than a newline, a no-break space (pasted from web pages), or a byte-order mark (from concatenated
- * files). */
+/* The size in bytes of the blank at the start of @text, or 0. A blank is a no-break space (pasted
+ * from web pages), a byte-order mark (from concatenated files), or any ASCII whitespace except a
+ * newline. */
 static size_t measure_blank(struct slice text)
 {
     if (text.size > 0 && text.data[0] != '\n' && isspace(text.data[0])) {
@@ -348,7 +348,7 @@ static enum status take_unquoted(struct reader *reader, const struct setting *se
 
     value.size = measure_value(value, setting->kind == SETTING_NODES, &has_comment);
     has_end = value.size > 1 && is_terminator(value.data[value.size - 1]);
-    value.size -= has_end; /* take_terminator() consumes the terminator. */
+    value.size -= has_end; /* Leave the ";" or "," for take_terminator(). */
     if (setting->kind == SETTING_PATH && (has_comment || has_end)) {
         return refuse(reader,
                       "%s: put the path in quotation marks, because it is ambiguous whether the "

@@ -41,7 +41,7 @@ static const char *split_at(char *separator)
 
 static void split_location(char *location, struct parts *parts)
 {
-    size_t size = strcspn(location, "?#"); /* Drop a query, where old SDKs took options. */
+    size_t size = strcspn(location, "?#"); /* Ignore a query, which held options for old SDKs. */
     char *first;
     char *last;
 
@@ -92,7 +92,8 @@ static const char *check(const struct parts *parts)
     if (parts->host[0] == '\0') {
         return "the host is missing";
     }
-    if (strchr(parts->host, '%') != NULL) { /* address_parse() accepts any bytes as an IPv6 zone. */
+    /* Reject "%" here, because address_parse() would accept any bytes as an IPv6 zone. */
+    if (strchr(parts->host, '%') != NULL) {
         return "the host contains an invalid character";
     }
     if (parts->project[0] == '\0') {

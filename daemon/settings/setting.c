@@ -345,7 +345,7 @@ static enum status set_urls(char **place, const char *text, struct error *error)
     return status;
 }
 
-/* A DSN is often pasted with the quotation marks of a code sample. */
+/* Validate and store a Sentry DSN. Strips quotation marks, which are often pasted with it. */
 static enum status set_dsn(char **place, const char *text, struct error *error)
 {
     char *unquoted = saved_text_unquote(text);
@@ -500,15 +500,15 @@ static enum status set_trimmed(const struct setting *setting, void *place, const
     return STATUS_INVALID;
 }
 
-/* True if @c is trimmed from both ends of a value. Line endings, which files and variables often
- * carry, always are. Spaces and tabs are too, except in paths. */
+/* True if @c is trimmed from both ends of a value: CR and LF, which files and variables often
+ * end with, and, except in paths, spaces and tabs. */
 static bool is_around(const struct setting *setting, char c)
 {
     return c == '\r' || c == '\n' || (setting->kind != SETTING_PATH && (c == ' ' || c == '\t'));
 }
 
-/* True if @size is a small number without a unit: "50" probably means 50G. "1" is exempt,
- * because that is how users keep only the newest backups. */
+/* True if @size, the value of --archive-local-space, seems to lack its unit: "50" probably means
+ * 50G. "1" is exempt, because users set that limit to keep only the newest backups. */
 static bool lacks_unit(const char *size)
 {
     const double number = strtod(size, NULL);

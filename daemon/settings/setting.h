@@ -48,7 +48,8 @@ struct setting {
     const char *fallback; /* The default, as text; NULL if there is none. */
     uint64_t least;       /* The minimum; for SETTING_ADDRESS, the default port. */
     uint64_t most;
-    uint64_t unit_ms; /* For SETTING_DURATION: the unit of a bare number and of the field. */
+    /* For SETTING_DURATION: the unit of the stored value, and of a number given without a unit. */
+    uint64_t unit_ms;
     const char *placeholder;
     const char *help;
 };
