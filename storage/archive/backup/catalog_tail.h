@@ -11,9 +11,10 @@ struct catalog_tail {
     struct delta_facts last;
 };
 
-/* Load the new backups. The last one is always read, which also tests read permission. Returns
- * STATUS_MISMATCH if the listing does not continue @catalog, which must then be reloaded; otherwise
- * fails like catalog_load(). After STATUS_OK, the caller must call catalog_tail_append(). */
+/* List the new backups, and read the last one's header. That read happens even if nothing is new,
+ * so it also tests read permission. Returns STATUS_MISMATCH if the listing does not continue
+ * @catalog, which must then be reloaded; otherwise fails like catalog_load(). After STATUS_OK, the
+ * caller must call catalog_tail_append(). */
 MUST_USE enum status catalog_tail_load(struct repository *repository, const char *base,
                                        const struct master_keys *keys,
                                        const struct catalog *catalog, struct catalog_tail *tail,

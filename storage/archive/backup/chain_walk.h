@@ -9,7 +9,7 @@
 #include "storage/archive/backup/catalog.h"
 
 struct chain_walk {
-    const struct catalog *catalog; /* Borrowed, as is base. */
+    const struct catalog *catalog; /* @catalog and @base are borrowed. */
     const char *base;
     bool *is_chosen; /* One flag per merged backup, set once that backup was returned. */
     size_t next_delta;

@@ -154,8 +154,8 @@ static enum status get_backup(struct relay *relay, struct error *error)
     return range.first == range.end ? STATUS_OK : get_range(relay, range, pass_bytes, error);
 }
 
-/* Return the stall timeout in seconds. It grows with the state, because a node of release 0.7.0 or
- * earlier copies and verifies the whole backup before it responds. */
+/* Return how many seconds to wait for data from the other node. The timeout grows with the state,
+ * because release 0.7.0 and earlier copy and verify the whole backup before they respond. */
 static unsigned stall_s(const struct contents_options *options)
 {
     uint64_t rate = options->bytes_per_second < LIMIT_TRANSFER_RATE ? options->bytes_per_second
@@ -163,12 +163,13 @@ static unsigned stall_s(const struct contents_options *options)
     struct store_statistics store;
 
     if (store_statistics(options->store, &store, NULL) != STATUS_OK) {
-        return STALL_S; /* The store's other users report the failure. */
+        return STALL_S; /* Ignore the error: other users of the store report it. */
     }
     return STALL_S + (unsigned)(4 * store.used_bytes / rate);
 }
 
-/* If this node has cluster keys (an authority), it uses TLS, and the other node must share them. */
+/* If this node has the cluster's keys (authority.pem), connect with TLS and authenticate with them.
+ * The other node must then have the same keys. */
 enum status contents_relay(const struct contents_options *options,
                            const struct contents_source *source,
                            const struct image_receiver *receiver, struct error *error)

@@ -4,7 +4,7 @@
 
 #include "base/core/memory.h"
 
-/* A probe gives up after this many bytes that look like pieces but fail their checksum. */
+/* read_probe() gives up after this many bytes that look like pieces but fail their checksum. */
 #define FALSE_PIECE_BYTES (8ull * IMAGE_MAX_PIECE_BYTES)
 
 /* A sample for the binary search: the first piece at or after a given MiB of the image. */
@@ -86,8 +86,8 @@ static enum status get_bytes(struct full_cursor *cursor, uint64_t offset, size_t
     return STATUS_OK;
 }
 
-/* Read the apparent piece at @offset, without verifying its checksum. If its header is invalid,
- * @piece has only the header's bytes. */
+/* Read what appears to be a piece at @offset, without verifying its checksum. If its header is
+ * invalid, @piece has only the header's bytes. */
 static enum status get_piece(struct full_cursor *cursor, uint64_t offset, struct slice *piece,
                              struct error *error)
 {
@@ -103,7 +103,7 @@ static enum status get_piece(struct full_cursor *cursor, uint64_t offset, struct
     return status;
 }
 
-/* --- The search --- */
+/* --- Binary search for a key --- */
 
 /* Advance @offset to the next magic number. Returns STATUS_END if there is none. */
 static enum status find_magic(struct full_cursor *cursor, uint64_t *offset, struct error *error)
@@ -137,8 +137,9 @@ static enum status take_first_key(void *data, struct slice key, struct slice pay
     return STATUS_END;
 }
 
-/* Find the first real piece from probe->offset on. Stored values can contain the magic number, but
- * not a valid checksum, which depends on the state's hash. */
+/* Find the first piece with a valid checksum from probe->offset on. The magic number alone is not
+ * enough, because stored values can contain it. They cannot contain a valid checksum, which depends
+ * on the state's hash. */
 static enum status read_probe(struct full_cursor *cursor, struct probe *probe, struct error *error)
 {
     for (uint64_t false_bytes = 0; false_bytes <= FALSE_PIECE_BYTES; probe->offset++) {
@@ -174,7 +175,7 @@ static enum status load_probe(struct full_cursor *cursor, size_t i, struct error
     return status;
 }
 
-/* Move forward to the last probe whose key is not after @key. */
+/* Advance cursor->offset, by binary search, to the last probe whose first key is at most @key. */
 static enum status skip_to(struct full_cursor *cursor, struct slice key, struct error *error)
 {
     size_t low = 0;

@@ -2,7 +2,7 @@
  *
  * An image is sorted by key, and its segments consist of fixed-size blocks that can be read and
  * verified separately. Each piece of the image starts with a magic number, and has a checksum that
- * ties it to this image. A binary search therefore finds a key in about log2(MiB) reads of 1 MiB.
+ * ties it to this image. A binary search of N MiB therefore takes about log2(N) reads of 1 MiB.
  *
  * Not thread-safe. The functions block on the repository. */
 #ifndef HOLDFAST_STORAGE_ARCHIVE_FULL_CURSOR_H
@@ -17,9 +17,10 @@ struct full_cursor *full_cursor_open(struct repository *repository, const char *
                                      const struct manifest *manifest,
                                      const struct master_keys *keys);
 
-/* Skip most pieces that have only keys before @key, and call @cb for each record of the next piece.
- * Returns STATUS_END if no records are left, and STATUS_UNSUPPORTED if the search gave up because
- * too many stored values look like pieces. Otherwise fails like object_read(). */
+/* Seek forward to a piece shortly before or at @key, and call @cb for each of its records, which
+ * may include keys before @key. The next call continues after that piece. Returns STATUS_END if no
+ * records are left, and STATUS_UNSUPPORTED if the search gave up because too many stored values
+ * look like pieces. Otherwise fails like object_read(). */
 MUST_USE enum status full_cursor_next(struct full_cursor *cursor, struct slice key,
                                       image_record_cb cb, void *data, struct error *error);
 

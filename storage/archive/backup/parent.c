@@ -44,7 +44,7 @@ bool parent_decode(struct slice bytes, struct parent *parent)
     return true;
 }
 
-/* --- The local record in the state --- */
+/* --- The unreplicated record in the state --- */
 
 enum status parent_remember(struct store *store, const struct parent *parent, struct error *error)
 {

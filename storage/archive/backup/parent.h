@@ -2,8 +2,8 @@
  * restored from. With it, the new cluster's writes can be restored before its first full backup is
  * complete.
  *
- * A restore keeps the parent in a local record of the state, and the first node's archiver copies
- * it to the object PARENT. The record's payload and the object's facts are, in little-endian:
+ * A restore stores the parent in an unreplicated record of the state, and that node's archiver
+ * copies it to the header of the object PARENT. Both use this little-endian encoding:
  *
  *   u32-prefixed new cluster id and old base, u64 old index, u64[2] old hash, u64 time in ms,
  *   u64 index, term and revision
@@ -21,7 +21,7 @@ struct parent {
     uint64_t old_index;
     uint64_t old_hash[2];
     uint64_t time_ms;
-    /* The arguments of rebase(). */
+    /* The index, term and revision at which the new cluster begins, as passed to rebase(). */
     uint64_t index;
     uint64_t term;
     uint64_t revision;
