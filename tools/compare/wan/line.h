@@ -1,7 +1,7 @@
-/* A "line" is one direction of the emulated link between two sites: its delay, bandwidth and loss,
- * and the data in transit.
+/* A "line" is one direction of the emulated link between two sites: its delay, bandwidth and loss.
  *
- * Data in one queue is never reordered, whatever the jitter. Not thread-safe. */
+ * The caller keeps the data in transit in queues of struct line_piece. Data in one queue is never
+ * reordered, whatever the jitter. Not thread-safe. */
 #ifndef HOLDFAST_TOOLS_WAN_LINE_H
 #define HOLDFAST_TOOLS_WAN_LINE_H
 
@@ -32,10 +32,11 @@ struct line_piece {
     uint8_t data[];
 };
 
-/* The time from which the line's buffer has room. It holds 50 ms of data, as in a router. */
+/* The earliest time at which the line accepts more data. Like a router, the line buffers as much
+ * data as it can transmit in 50 ms. */
 uint64_t line_room_ns(const struct line *line);
 
-/* Append a copy of @data to @pieces, with the time at which it arrives. */
+/* Append a copy of @data to @pieces, stamped with its arrival time at the other end of @line. */
 void line_send(struct line *line, struct queue *pieces, struct slice data, uint64_t now_ns);
 
 /* True if @time_ns has been reached. Otherwise, lowers *@wake_ns to at most @time_ns. */

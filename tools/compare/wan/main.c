@@ -1,8 +1,9 @@
 /* bench-wan emulates a wide-area network on one machine, for tests and benchmarks. It does not need
  * the kernel's netem.
  *
- * Sites are numbered from 1 to 15, and each ordered pair has a line. The program reads commands
- * from standard input until that ends, and responds to each with "ok NUMBER" or "error TEXT".
+ * Sites are numbered from 1 to 15, and each direction between two sites is a "line" (line.h). The
+ * program reads commands from standard input until that ends, and responds to each with "ok NUMBER"
+ * or "error TEXT".
  *
  *   tun SITE NAMESPACE        create the device "wan" in a network namespace (router.h)
  *   tcp FROM TO PORT TARGET   forward the loopback PORT at site FROM to TARGET at TO (proxy.h)
@@ -113,7 +114,7 @@ static enum status execute(struct network *network, const char *command, uint64_
     return STATUS_OK;
 }
 
-/* Execute one command. Returns false if standard input has ended, or the response fails. */
+/* Execute one command. Returns false if standard input has ended, or responding fails. */
 static bool serve_command(struct network *network)
 {
     char command[512];
@@ -157,7 +158,7 @@ int main(void)
 {
     static struct network network;
 
-    CHECK(setvbuf(stdin, NULL, _IONBF, 0) == 0); /* A buffer would hide commands from ppoll(). */
+    CHECK(setvbuf(stdin, NULL, _IONBF, 0) == 0); /* ppoll() cannot see buffered commands. */
     srand48((long)clock_ns());
     router_init(&network.router, network.lines);
     while (serve(&network)) {

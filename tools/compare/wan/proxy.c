@@ -7,7 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define WINDOW_BYTES (8u << 20) /* Bytes in transit per connection and direction. */
+#define WINDOW_BYTES (8u << 20) /* Limit of bytes in transit per connection and direction. */
 
 static struct sockaddr_in loopback(uint16_t port)
 {
@@ -23,7 +23,7 @@ static bool enable(int fd, int level, int option)
 static void close_socket(int fd)
 {
     if (fd >= 0) {
-        (void)close(fd); /* Only the peer could act on a failure. */
+        (void)close(fd); /* The proxy cannot act on a failure to close. */
     }
 }
 
@@ -146,7 +146,7 @@ static void open_end(struct proxy_end *end, int fd, struct line *line)
     queue_init(&end->pieces);
 }
 
-/* A connection that cannot be forwarded is closed. */
+/* Accept a connection and connect to the route's target. On failure, close both sockets. */
 static void accept_connection(struct proxy *proxy, int listener, const struct proxy_route *route)
 {
     const struct sockaddr_in address = loopback(route->target_port);

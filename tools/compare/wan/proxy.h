@@ -21,7 +21,7 @@ struct proxy_route {
     struct line *back;
 };
 
-/* A socket, and what was read from it. Ends i and i ^ 1 form one connection. */
+/* A socket, and the data read from it that awaits delivery. Ends i and i ^ 1 form a connection. */
 struct proxy_end {
     struct line *line; /* NULL if this slot is unused. */
     int fd;

@@ -10,7 +10,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#define HEADER_BYTES 20 /* The IPv4 header, which ends with the destination address. */
+#define HEADER_BYTES 20 /* Size of an IPv4 header, which ends with the destination address. */
 #define BURST        64 /* Packets read from one device before serving the next. */
 
 void router_init(struct router *router, struct line lines[LINE_SITES][LINE_SITES])

@@ -1,6 +1,6 @@
 /* Carries IPv4 packets between TUN devices in network namespaces, so TCP behaves as it does over a
- * real distance. The last byte of a packet's destination address is its site. Requires root. Not
- * thread-safe. */
+ * real distance. The last byte of a packet's destination address is the number of the destination
+ * site. Requires root. Not thread-safe. */
 #ifndef HOLDFAST_TOOLS_WAN_ROUTER_H
 #define HOLDFAST_TOOLS_WAN_ROUTER_H
 
