@@ -124,7 +124,7 @@ static enum status on_step(void *data, const struct step *step, struct error *er
     if (step->index <= walk->position.index) {
         return STATUS_OK;
     }
-    /* A step may cover a run of indexes that starts before the position, so clip it. */
+    /* A step may cover several indexes. Cut off those that were already delivered. */
     next.first_index = walk->position.index + 1;
     walk->position.index = step->index;
     return walk->cb(walk->data, &next, error);

@@ -32,7 +32,7 @@ struct feed {
     struct queue items;
     size_t queued_bytes;
     struct feed_backup backup; /* Zeroed until a backup is chosen. */
-    enum status status;        /* Returned by feed_take() when the queue is empty. */
+    enum status status;        /* STATUS_BUSY while the thread runs, then its result. */
     struct error error;
 };
 

@@ -44,7 +44,8 @@ struct feed_request {
     enum feed_kind kind;
     char cluster_id[IMAGE_CLUSTER_BYTES + 1];
     uint64_t node_id; /* This node's id. */
-    uint64_t after;   /* Read the entries after this index, or a backup with a later index. */
+    /* FEED_STEPS starts after this index. For other kinds, the backup must have a higher index. */
+    uint64_t after;
     /* To resume a transfer: if the backup is at begun_index, skip begun_bytes of its image. */
     uint64_t begun_index;
     uint64_t begun_bytes;

@@ -14,8 +14,8 @@
 #define PATIENCE_MS 20000U /* How long to retry a server that does not respond. */
 #define BEHIND_MS   500U   /* Time for this node to catch up if the archive is ahead of it. */
 
-/* Executing a byte of an incremental backup takes several times as long as copying a byte of the
- * state. */
+/* Replaying a byte of an incremental backup takes about this many times as long as copying a byte
+ * of the state. */
 #define STEP_COST 4U
 
 struct source {
@@ -29,7 +29,8 @@ struct source {
 
 /* --- Comparing the chain with this node's history --- */
 
-/* Read the journal's step after index @after, with an empty step->entry. False if there is none. */
+/* Read the journal's log entry after index @after into @step, without its contents. Returns false
+ * if there is none. */
 static bool find_step(struct journal *journal, uint64_t after, struct step *step)
 {
     struct buffer steps = BUFFER_EMPTY;
@@ -53,8 +54,8 @@ static enum status compare_hash(const struct chain_position *end, const uint64_t
     return STATUS_OK;
 }
 
-/* Check that this node can supply all entries after @end, and that the hashes agree there. A cloned
- * or rolled-back cluster may share its chain with another history. */
+/* Check that this node can supply all entries after @end, and that its hash at @end matches. The
+ * hashes are compared because after a clone or rollback, the chain may have another history. */
 static enum status check_continued(const struct source *source, const struct chain_position *end,
                                    struct error *error)
 {
@@ -81,7 +82,8 @@ static enum status check_continued(const struct source *source, const struct cha
     if (find_step(source->options->journal, end->index - 1, &step) && step.index == end->index) {
         return compare_hash(end, step.hash, error);
     }
-    return STATUS_OK; /* No hash is available here; the receiver checks the next entry's hash. */
+    /* This node has no hash for @end, so accept: the receiver checks the next entry's hash. */
+    return STATUS_OK;
 }
 
 /* --- Log entries --- */
