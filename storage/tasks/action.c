@@ -1,7 +1,8 @@
 /* Operations on one task: complete, fail, release, progress, cancel and retry.
  *
- * The epoch decides, not the lease. A request with the current epoch may end the task even after
- * the worker's lease has expired, as long as no other worker has taken the task. */
+ * A worker's request is checked against the task's epoch, not against the worker's lease. So a
+ * worker whose lease has expired can still end its task, unless the epoch has changed since, for
+ * example because another worker has taken the task. */
 #include "storage/tasks/action.h"
 
 #include "base/core/mutation.h"
@@ -40,7 +41,7 @@ bool action_is_by_holder(const struct execution *execution, const struct task_op
     if (!epoch_is_current(row, given->epoch, execution->numbers_above, result)) {
         return false;
     }
-    /* A task with epoch 0 has no valid holder: a restore invalidates earlier epochs. */
+    /* Epoch 0 identifies no holder: after a restore, the epoch of every older task counts as 0. */
     if (row->holder.size > 0 && given->epoch != 0) {
         return true;
     }
@@ -58,15 +59,16 @@ static bool is_current(const struct execution *execution, const struct task_oper
         return true;
     }
     if (row->steps > 0 && task_has_started(row)) {
-        /* A started task with steps accepts only its holder: anyone else would skip the
-         * remaining steps. */
+        /* A started task with steps accepts requests only from the worker that holds it. A
+         * request from another client would skip the remaining steps. */
         return action_is_by_holder(execution, given, row, result);
     }
     return epoch_is_current(row, given->epoch, execution->numbers_above, result);
 }
 
-/* True if this completion repeats a successful one, and can succeed again. A repeat inside a
- * transaction is fenced instead, so that the other operations are not applied twice. */
+/* True if @given repeats the completion of a succeeded task, so that it succeeds without effect.
+ * False inside a transaction: there the repeat must be rejected, or the transaction's other
+ * operations would be applied twice. */
 static bool is_repeated(const struct execution *execution, const struct task_operation *given,
                         const struct task_row *row)
 {
@@ -129,7 +131,7 @@ static enum status give_back(struct execution *execution, const struct operation
         row.error_message = given->error_message;
     }
     status = life_return(execution, how, &was, &row);
-    /* Count an outage wait only if the task was requeued, not if it failed or was cancelled. */
+    /* Update the metric of tasks that wait for an outage to end. Ended tasks do not count. */
     if (row.status == TASK_QUEUED && slice_equals_string(row.error_type, TASK_ERROR_OUTAGE)) {
         execution->outage_waits++;
     }

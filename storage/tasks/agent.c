@@ -50,7 +50,8 @@ static enum status count_by_status(struct txn *txn, uint64_t namespace_id, struc
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* A count can only be too high, so if the sum is correct, every count is. */
+/* The counts of finished tasks can only be too high, so no recount is needed if their sum is
+ * correct. */
 enum status agent_correct_counts(struct txn *txn, uint64_t namespace_id, struct slice id,
                                  struct agent_counts *counts)
 {
@@ -64,7 +65,7 @@ enum status agent_correct_counts(struct txn *txn, uint64_t namespace_id, struct 
     if (status == STATUS_OK) {
         status = count_by_status(txn, namespace_id, id, TASK_CANCELLED, &counts->cancelled);
     }
-    /* Succeeded tasks have no index to count. */
+    /* Succeeded tasks have no status index, so derive their count from the others. */
     counts->succeeded = n_ended - counts->failed - counts->cancelled;
     return status;
 }
@@ -81,9 +82,9 @@ static uint64_t start_interval_us(const struct agent_row *row)
     return (US_PER_MINUTE + row->max_starts_per_minute - 1) / row->max_starts_per_minute;
 }
 
-/* The rate limiter. Each start uses a time slot one interval after the previous start's slot. A
- * slot is usable once its time has come, and at most one second's worth of unused slots accumulate.
- * The last slot is stored instead of the next, so a changed limit applies at once. */
+/* The time slot of the agent's next task start under max_starts_per_minute. Slots are one interval
+ * apart, and a task may start once its slot is reached. At most one second's worth of unused slots
+ * accumulate. The last used slot is stored, not the next, so a changed limit applies at once. */
 static uint64_t next_slot_us(const struct agent_row *row, const struct agent_counts *counts,
                              uint64_t now_ms)
 {
@@ -310,7 +311,7 @@ enum status agent_count_instance(struct execution *execution, uint64_t agent, bo
 /* --- The operations --- */
 
 /* Read the agent and check the preconditions. Returns false with an error in *@status or a
- * rejection in @result. Unless @is_needed, a missing agent yields a row with object_id 0. */
+ * rejection in @result. A missing agent is rejected if @is_needed; otherwise @row is zeroed. */
 static bool find_for(struct execution *execution, const struct operation *operation, bool is_needed,
                      struct agent_row *row, struct operation_result *result, enum status *status)
 {

@@ -41,7 +41,8 @@ MUST_USE enum status agent_count_task(struct execution *execution, const struct 
                                       const struct task_row *now);
 /* Count the start of an attempt toward max_starts_per_minute. */
 MUST_USE enum status agent_count_start(struct execution *execution, const struct agent_row *row);
-/* Raise ready_from to @place_number. No ready task of the agent may have a lower number. */
+/* Raise ready_from, where searches of the agent's ready queue start, to @place_number. The
+ * caller guarantees that no ready task has a lower place_number. */
 MUST_USE enum status agent_note_first(struct execution *execution, uint64_t agent,
                                       uint64_t place_number);
 /* The key from which to seek the agent's first ready task. Any thread. */
@@ -50,7 +51,8 @@ struct key agent_first_ready(uint64_t agent, const struct agent_counts *counts);
 MUST_USE enum status agent_count_instance(struct execution *execution, uint64_t agent,
                                           bool is_alive);
 
-/* When max_starts_per_minute allows the next start, or 0 if it does at @now_ms. Any thread. */
+/* The time at which max_starts_per_minute allows the next task to start; 0 if one may start at
+ * @now_ms. Any thread. */
 uint64_t agent_next_start_ms(const struct agent_row *row, const struct agent_counts *counts,
                              uint64_t now_ms);
 /* How many more tasks may start now, given the pause, max_running and max_starts_per_minute. */

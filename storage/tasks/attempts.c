@@ -92,7 +92,8 @@ enum status attempts_resume(struct execution *execution, struct task_row *row)
     }
     last = &history.attempts[history.n - 1];
     if (last->started_at_ms != row->started_at_ms || !slice_equals(last->holder, row->holder)) {
-        /* The entry is for an earlier attempt; a worker that unregisters leaves no entry. */
+        /* Keep the last entry, which belongs to an earlier attempt. The current attempt has no
+         * entry if its worker unregistered. */
         return STATUS_OK;
     }
     history.n--;

@@ -2,8 +2,8 @@
  * batch: it walks an index of the agent's tasks in creation order, and returns where to continue.
  *
  * Tasks that changed after the client's max_revision are skipped. But the action itself changes
- * other tasks: cancelling the first task of a lane moves the next one up. Such a side effect must
- * not exempt that task, so task_save() keeps its previous revision in revision_before_bulk. */
+ * other tasks: cancelling the first task of a lane makes the next one ready. That task must not be
+ * skipped, so task_save() keeps its previous revision in revision_before_bulk for the check. */
 #include "storage/state/quota_check.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/join.h"
@@ -18,7 +18,8 @@ static bool is_selected(const struct bulk_operation *given, const struct task_ro
            (!given->has_type || slice_equals(type, given->type));
 }
 
-/* Apply @action to the task and increment *@changed. A purge skips tasks that are still needed. */
+/* Apply @action to the task and increment *@changed. A purge skips a task that its parent or the
+ * task that it blocks still needs (join.h). */
 static enum status act(struct execution *execution, enum bulk_action action, struct task_row *row,
                        uint64_t *changed)
 {
@@ -133,7 +134,8 @@ enum status execute_agent_bulk(struct execution *execution, const struct operati
     return status;
 }
 
-/* Retry failed tasks without a filter or cursor. Feature level 2 has this, but no AGENT_BULK. */
+/* Retry a batch of failed tasks, without a filter or cursor. This operation exists for feature
+ * level 2, which lacks AGENT_BULK. */
 enum status execute_agent_retry(struct execution *execution, const struct operation *operation,
                                 struct operation_result *result)
 {

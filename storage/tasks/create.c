@@ -22,7 +22,8 @@ struct creation {
     uint32_t nth;             /* Index of the task being created. */
     uint32_t n_created;
     bool has_blockers; /* One of the new tasks blocks another. */
-    /* The parent of the latest run of new children. Its row is written once for the whole run. */
+    /* The parent of the most recent consecutive new tasks, and their number. save_parent() adds
+     * them to the parent's row in one write. */
     struct slice parent;
     uint32_t n_children;
 };
@@ -43,7 +44,7 @@ static uint64_t first_time(const struct execution *execution, const struct new_t
     return later(execution->now_ms + given->delay_ms, given->run_at_ms);
 }
 
-/* --- A busy lane --- */
+/* --- Applying when_busy to a lane that has unfinished tasks --- */
 
 /* Set *@id to the lane's last active or last waiting task, depending on @is_active. Leaves *@id
  * unchanged if there is none. */
@@ -68,8 +69,8 @@ static enum status find_last(struct execution *execution, uint64_t agent, struct
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* True if @row is not in this lane. A lane refers to its newest task by id, and an unrelated
- * task may reuse that id after the task is removed. */
+/* True if @row is not in @lane of @agent. This can happen with lane_row.newest, which is only a
+ * task id: after that task is removed, an unrelated task may reuse the id. */
 static bool is_elsewhere(const struct execution *execution, const struct task_row *row,
                          uint64_t agent, struct slice lane)
 {
@@ -77,9 +78,9 @@ static bool is_elsewhere(const struct execution *execution, const struct task_ro
            (row->agent_object_id != agent || !slice_equals(row->lane, lane));
 }
 
-/* Set *@newest, initially lane_row.newest, to the lane's newest unfinished task. If that task
- * has ended, this searches the lane's entries, which omit delayed or blocked tasks without a
- * slot. */
+/* Set *@newest to the id of the lane's newest unfinished task. On entry, it is lane_row.newest.
+ * If that task has ended, use the lane's last waiting task, or else its last active one. This
+ * fallback misses delayed or blocked tasks that are not active. */
 static enum status find_newest(struct execution *execution, uint64_t agent, struct slice lane,
                                struct slice *newest)
 {
@@ -97,8 +98,8 @@ static enum status find_newest(struct execution *execution, uint64_t agent, stru
     return status == STATUS_OK ? find_last(execution, agent, lane, false, newest) : status;
 }
 
-/* Tasks with steps, signals or children count as started, so that a replacing payload cannot
- * inherit their results or an early signal. */
+/* True if when_busy treats @row as started, and so never replaces its payload. This includes a
+ * task that has steps, signals or children, because the new payload would inherit them. */
 static bool counts_as_started(const struct execution *execution, const struct task_row *row)
 {
     return execution->feature_level >= FEATURE_LEVEL_EVER_STARTED
@@ -132,14 +133,15 @@ static enum status interrupt(struct execution *execution, uint64_t agent, struct
     cursor_close(cursor);
     status = status == STATUS_END ? STATUS_OK : status;
     for (unsigned i = 0; i < n && status == STATUS_OK; i++) {
-        /* Cancelling a task may activate a waiting one, but that is never one of @rows. */
+        /* @rows stay current: a cancellation may activate a waiting task, but @rows holds only
+         * tasks that are already active. */
         status = life_cancel(execution, &rows[i]);
     }
     return status;
 }
 
-/* True if @given may replace the contents of @row. If @given blocks a task, @row must block the
- * same one, or that task would lose a part that it should wait for. */
+/* True if the new task @given may replace the contents of @row. If @given blocks a task, @row must
+ * block the same one; otherwise that task would not wait for the work of @given. */
 static bool can_stand_in(const struct execution *execution, const struct task_row *row,
                          const struct new_task *given)
 {
@@ -158,9 +160,12 @@ static enum status take_description(struct execution *execution, const struct ne
 
     row->error_type = slice_of(NULL, 0);
     row->error_message = slice_of(NULL, 0);
-    life_set_priority(row, given->priority); /* Must come first: it reads the old priority. */
+    /* Must precede new_task_copy(), because it reads the old priority. */
+    life_set_priority(row, given->priority);
     new_task_copy(given, TASK_IS_REPLACED, row);
-    if (row->holder.size > 0) { /* Keep the departed worker from completing the old payload. */
+    /* Change the epoch, so that the last holder cannot complete the task with a result for the
+     * old payload. */
+    if (row->holder.size > 0) {
         life_end_epoch(execution, row);
     }
     status = task_write_text(execution->txn, row, TASK_PROGRESS, slice_of(NULL, 0));
@@ -296,7 +301,8 @@ static enum status save_parent(struct creation *creation)
     return task_save(execution, &was, &row);
 }
 
-/* The parent of the new task must exist, and be unfinished. */
+/* Count @given as a child in @creation. Rejects the request if the parent is missing or
+ * finished. */
 static enum status add_child(struct creation *creation, const struct new_task *given)
 {
     struct execution *execution = creation->execution;

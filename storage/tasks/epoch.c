@@ -3,7 +3,8 @@
 #include "storage/schema/tasks/result.h"
 #include "storage/tasks/task.h"
 
-/* For a failed or requeued task, derive the reason from its last error, or return @otherwise. */
+/* Derive why a request is fenced from the last error of the failed or requeued task @row.
+ * Returns @otherwise unless that error is a lost worker or a timeout. */
 static enum fence_reason reason_of_error(const struct task_row *row, enum fence_reason otherwise)
 {
     if (slice_equals_string(row->error_type, TASK_ERROR_WORKER_LOST) && row->holder.size > 0) {

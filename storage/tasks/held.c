@@ -167,7 +167,8 @@ enum status held_remove(struct execution *execution, uint64_t epoch, struct slic
         if (is_same_id(other, id)) {
             const size_t gap = ids.size - walk.size - offset;
 
-            /* Tasks usually finish in order, so it is cheapest to shift the preceding ids. */
+            /* Close the gap by shifting the preceding ids. There are usually few, because tasks
+             * tend to finish in order. */
             memmove(copy->ids.data + copy->start + gap, ids.data, offset);
             copy->start += gap;
             return end_change(execution);

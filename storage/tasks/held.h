@@ -1,4 +1,5 @@
-/* The ids of the tasks that an instance runs, in one record per registration, read by every poll.
+/* The "held list" of an instance: the ids of the tasks that it runs. Each registration of an
+ * instance has one such record, which every poll reads.
  *
  * The memtable keeps every version of a record until the next flush. To save memory, a command
  * modifies a working copy of the list and writes it once. Only the apply thread writes. */
@@ -14,7 +15,8 @@ struct held_tasks {
     struct slice ids;      /* Input for held_next(). Valid until the transaction ends. */
 };
 
-/* Read the stored list of the registration @epoch. Use this outside command execution. */
+/* Read the stored list of the instance that registered with @epoch. During command execution,
+ * use held_read_latest() instead. */
 MUST_USE enum status held_read(struct txn *txn, uint64_t epoch, struct held_tasks *held);
 /* Like held_read(), but includes the changes of the current command. Use this during execution. */
 MUST_USE enum status held_read_latest(struct execution *execution, uint64_t epoch,

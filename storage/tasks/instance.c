@@ -100,8 +100,8 @@ static enum status save(struct execution *execution, uint64_t agent, const struc
     return txn_put(execution->txn, key_slice(&key), buffer_slice(&execution->row));
 }
 
-/* Have maintenance requeue any tasks held by registration @epoch. If @counts, each uses an
- * attempt. */
+/* Have maintenance requeue the tasks held by the instance that registered with @epoch. If @counts
+ * is true, the interrupted attempts count toward max_attempts. */
 static enum status free_held(struct execution *execution, uint64_t epoch, bool counts)
 {
     struct held_tasks held;
@@ -356,7 +356,9 @@ enum status instance_forget(struct execution *execution, uint64_t namespace_id, 
         return STATUS_OK; /* The agent was deleted, or the instance has unregistered. */
     }
     if (status != STATUS_OK || row.forget_at_ms == 0 || row.forget_at_ms > execution->now_ms) {
-        return status; /* The read failed, or the instance has come back since. */
+        /* The read failed, or the due-queue entry is stale because the instance became alive
+         * again. */
+        return status;
     }
     return save(execution, agent.object_id, &row, NULL);
 }

@@ -26,7 +26,8 @@ MUST_USE enum status instance_purge_held(struct execution *execution, const stru
 MUST_USE enum status instance_forget(struct execution *execution, uint64_t namespace_id,
                                      struct slice name, uint32_t *budget);
 
-/* Called instead of instance_forget() if the namespace was deleted. */
+/* Maintenance calls this instead of instance_forget() if the namespace was deleted. Deletes
+ * nothing, because instance_purge_agent() removes the instance. */
 MUST_USE enum status instance_abandon(struct execution *execution, uint64_t namespace_id,
                                       struct slice name, uint32_t *budget);
 

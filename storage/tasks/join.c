@@ -54,8 +54,9 @@ enum status join_release_parts(struct execution *execution, struct slice id)
     return expiry_set_next(execution->txn, DUE_PARTS, execution->ns.id, id, execution->now_ms);
 }
 
-/* Remove the oldest part kept for task @id, or return STATUS_END if none can be removed. Parts
- * of an earlier task with this id sort first, so if one part is needed, all later ones are too. */
+/* Remove the oldest part that is kept for task @id. Returns STATUS_END if there is none or it is
+ * still needed. Later parts are then needed too, because the unneeded ones (those of an earlier
+ * task with the same id) sort first. */
 static enum status remove_first(struct execution *execution, struct slice id)
 {
     struct key prefix = key_task_index_prefix(execution->ns.id, TASK_BY_KEEPER, id);
@@ -90,7 +91,8 @@ enum status join_expire_parts(struct execution *execution, uint64_t namespace_id
         status = remove_first(execution, id);
     }
     if (status == STATUS_OK) {
-        return join_release_parts(execution, id); /* Out of budget: continue in a later step. */
+        /* The budget is used up, so schedule another maintenance step for the remaining parts. */
+        return join_release_parts(execution, id);
     }
     return status == STATUS_END ? STATUS_OK : status;
 }

@@ -1,8 +1,8 @@
 /* Joins: a task waits for other tasks, called its parts, and then reads their results.
  *
- * A part whose retention has expired is kept while the task that it blocks is unfinished. It then
- * moves from the due queue to the index TASK_BY_KEEPER. When the blocked task ends, a single
- * entry in the due queue makes maintenance remove all its kept parts, in bounded steps.
+ * A part whose retention has expired is kept while the task that it blocks is unfinished. A kept
+ * part is listed in the index TASK_BY_KEEPER instead of the due queue. When the blocked task ends,
+ * a single entry in the due queue makes maintenance remove all its kept parts, in bounded steps.
  *
  * Only the apply thread. */
 #ifndef HOLDFAST_STORAGE_TASKS_JOIN_H
@@ -10,7 +10,7 @@
 
 #include "storage/tasks/task.h"
 
-/* @named is the task whose id is in part->blocks or part->parent. True if it is an unrelated,
+/* True if @named, the task found under the id in part->blocks or part->parent, is an unrelated,
  * newer task that has reused that id. Any thread. */
 static inline bool join_is_id_reused(const struct task_row *part, const struct task_row *named)
 {

@@ -9,8 +9,11 @@
 #include "storage/tasks/steps/children.h"
 #include "storage/tasks/steps/step.h"
 
-#define PRIORITY_MS         3600000ull /* Each priority level is worth an hour of waiting. */
-#define MAX_BACKOFF_MS      3600000ull /* Default cap; a larger backoff_ms raises it. */
+/* Each priority level moves a task ahead in the ready queue as if it had waited this much
+ * longer. */
+#define PRIORITY_MS 3600000ull
+/* Cap on the backoff if max_backoff_ms is not set. A larger backoff_ms raises the cap. */
+#define MAX_BACKOFF_MS      3600000ull
 #define CANCEL_MS           30000u
 #define FAILED_RETENTION_MS (14ull * 24 * 3600 * 1000)
 
@@ -62,9 +65,9 @@ void life_set_priority(struct task_row *row, uint64_t priority)
     row->priority = priority;
 }
 
-/* Below FEATURE_LEVEL_LANE_PLACES, a task that entered its lane twice used next_number without
- * incrementing it. Skip that number if such a task still has it, or has started and moved
- * first_number past it. */
+/* Advance row->place_number, taken from lane->next_number, if another task has already used it.
+ * Below FEATURE_LEVEL_LANE_PLACES, a task that entered its lane twice took next_number without
+ * incrementing it. That task may still be waiting, or have started and raised first_number. */
 static enum status skip_used_number(struct execution *execution, const struct lane_row *lane,
                                     struct task_row *row)
 {
@@ -110,7 +113,8 @@ static enum status enter_lane(struct execution *execution, struct task_row *row)
                : STATUS_OK;
 }
 
-/* A task that already waits in its lane keeps its position, unless it is now delayed or blocked. */
+/* True if the task already waits in its lane and keeps its position there. It loses the position
+ * if it is now delayed or blocked. */
 static bool keeps_place(const struct execution *execution, const struct task_row *row)
 {
     return execution->feature_level >= FEATURE_LEVEL_LANE_PLACES && row->place == PLACE_LANE &&
@@ -229,7 +233,8 @@ static void set_running(struct execution *execution, struct slice id, uint64_t e
     row->holder_epoch = epoch;
     row->due_ms = row->timeout_ms == 0 ? 0 : row->started_at_ms + row->timeout_ms;
     if (row->due_ms != 0 && row->due_ms <= execution->now_ms) {
-        /* A regained task may be past its timeout already; it then times out in 1 ms. */
+        /* A worker that was presumed lost may resume the task after its timeout has passed. Time
+         * the task out in 1 ms. */
         row->due_ms = execution->now_ms + 1;
     }
 }
@@ -293,8 +298,8 @@ uint64_t life_retention_ms(const struct task_row *row)
                : row->retention_ms;
 }
 
-/* Minimum retention of a task with a session. Streams read a task after they see its change, so
- * the finished task must still exist then. */
+/* Minimum retention of a task that has a session. The session's event streams read the task only
+ * after they are notified of its end, so it must still exist then. */
 #define FOLLOWED_MS 5000u
 
 static uint64_t kept_ms(const struct execution *execution, const struct task_row *row)
@@ -452,7 +457,7 @@ enum status life_cancel_child(struct execution *execution, struct task_row *row)
     return cancel(execution, &was, row);
 }
 
-/* Record a change of the holder's instance, which makes its waiting poll return. */
+/* Record a change of the instance that holds the task, so that its pending long poll returns. */
 static void note_holder(struct execution *execution, const struct task_row *row)
 {
     struct buffer name = BUFFER_EMPTY;
@@ -480,8 +485,8 @@ enum status life_erase(struct execution *execution, struct task_row *row)
     return status == STATUS_OK ? task_save(execution, &was, NULL) : status;
 }
 
-/* Take a queued task that is blocked again out of the ready queue, and free its lane slot,
- * because the part that blocks it may need that slot. */
+/* Take a queued task out of the ready queue because another task blocks it again. Also free its
+ * lane slot, which the blocking task may need in order to run. */
 static enum status hold_back(struct execution *execution, const struct task_row *was,
                              struct task_row *row)
 {

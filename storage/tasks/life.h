@@ -9,8 +9,8 @@
 
 #include "storage/tasks/task.h"
 
-/* Decide where a queued task waits. It becomes ready if its run_at has passed, no task blocks
- * it, and its lane has a free slot. Modifies @row, but does not save it. */
+/* Set the queue position and due time of a queued task. It becomes ready if its run_at has passed,
+ * no task blocks it, and its lane has a free slot. Modifies @row, but does not save it. */
 MUST_USE enum status life_wait(struct execution *execution, struct task_row *row);
 
 /* Like life_wait(), for an imported task, which counts as ready since its run_at. A task that
@@ -24,7 +24,8 @@ MUST_USE enum status life_block(struct execution *execution, struct task_row *pa
 
 /* How long a finished task is retained. */
 uint64_t life_retention_ms(const struct task_row *row);
-/* True if the task's retention has expired, and it is kept only for its session's streams. */
+/* True if the finished task's retention has expired, and it is kept only so that its session's
+ * event streams can still read it (FOLLOWED_MS). */
 bool life_is_only_followed(const struct execution *execution, const struct task_row *row);
 
 /* The time at which a task with PLACE_READY entered the ready queue. */
@@ -42,7 +43,8 @@ MUST_USE enum status life_create(struct execution *execution, const struct new_t
 /* Start a new attempt on the instance @id, whose registration has @epoch. */
 MUST_USE enum status life_start(struct execution *execution, struct slice id, uint64_t epoch,
                                 struct task_row *row);
-/* Let the instance @id keep or regain the task, continuing the same attempt. */
+/* Let the instance @id, registered with @epoch, continue the task's current attempt. If the task
+ * was requeued because its worker was presumed lost, it becomes running again. */
 MUST_USE enum status life_hold(struct execution *execution, struct slice id, uint64_t epoch,
                                struct task_row *row);
 
@@ -57,8 +59,9 @@ struct life_return {
     bool is_counted; /* The attempt counts toward max_attempts. */
     /* Keep the epoch, so the worker's writes are accepted until another worker takes the task. */
     bool can_be_continued;
-    bool is_final;  /* Fail the task without a further attempt. */
-    bool has_delay; /* Use delay_ms instead of the backoff (or of 0, if !is_counted). */
+    bool is_final; /* Fail the task without a further attempt. */
+    /* Requeue with delay_ms. The default delay is the backoff if is_counted, and 0 otherwise. */
+    bool has_delay;
     uint64_t delay_ms;
 };
 MUST_USE enum status life_return(struct execution *execution, const struct life_return *how,
@@ -68,9 +71,9 @@ MUST_USE enum status life_return(struct execution *execution, const struct life_
 MUST_USE enum status life_end(struct execution *execution, enum task_status status,
                               const struct task_row *was, struct task_row *row);
 
-/* Complete the task with the result in @given. Repeating this outside a transaction has no
- * effect. Sets @result to OUTCOME_FENCED if the epoch is not current or the task has ended
- * otherwise. */
+/* Complete the task with the result in @given. Repeating a completion outside a transaction
+ * succeeds without effect. In all other cases, a stale epoch or an already finished task sets
+ * @result to OUTCOME_FENCED. */
 MUST_USE enum status life_complete(struct execution *execution, const struct task_operation *given,
                                    struct task_row *row, struct operation_result *result);
 
@@ -95,8 +98,8 @@ MUST_USE enum status life_make_due(struct execution *execution, struct task_row 
 MUST_USE enum status life_on_due(struct execution *execution, uint64_t namespace_id,
                                  struct slice id, uint32_t *budget);
 
-/* True if the namespace is read-only. Workers cannot report results there, so a timeout or a
- * lost worker does not use up an attempt. */
+/* True if the namespace is read-only. Workers cannot report results there, so callers do not count
+ * a timeout or a lost worker toward max_attempts. */
 bool life_is_frozen(const struct execution *execution);
 
 #endif

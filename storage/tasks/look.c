@@ -215,9 +215,9 @@ enum status look_tasks(struct view *view, uint64_t namespace_id, const struct ta
 
 /* --- Polls --- */
 
-/* Check whether @poll reports exactly the tasks that are assigned to the instance. A task that
- * is being cancelled must be absent: if the poll still reports it, the worker must be told to
- * stop. */
+/* Set *@is_same if @poll reports exactly the tasks that are assigned to the instance, apart from
+ * those being cancelled. If the poll still reports such a task, *@is_same is false, so that the
+ * worker gets a response that stops it. */
 static enum status compare_held(struct view *view, uint64_t namespace_id,
                                 const struct poll_operation *poll, bool *is_same)
 {

@@ -65,11 +65,13 @@ enum poll_outlook {
 };
 struct poll_view {
     enum poll_outlook outlook;
-    bool can_take;          /* The poll would receive a new task. */
-    uint64_t agent;         /* The agent's object id; 0 if the instance was not found. */
-    uint64_t epoch;         /* Epoch of the current registration; 0 if there is none. */
-    uint64_t ttl_ms;        /* Duration of the instance's lease. */
-    uint64_t next_start_ms; /* As in look_next_start() if the poll wants a ready task; else 0. */
+    bool can_take;   /* The poll would receive a new task. */
+    uint64_t agent;  /* The agent's object id; 0 if the instance was not found. */
+    uint64_t epoch;  /* Epoch of the current registration; 0 if there is none. */
+    uint64_t ttl_ms; /* Duration of the instance's lease. */
+    /* If the poll asks for a task and one is ready, the earliest time at which the agent's pause
+     * and rate limit let it start. 0 if there is no such delay. */
+    uint64_t next_start_ms;
 };
 MUST_USE enum status look_poll(struct view *view, uint64_t namespace_id,
                                const struct poll_operation *poll, struct poll_view *found);
@@ -81,7 +83,8 @@ MUST_USE enum status look_leases(struct view *view, lease_cb cb, void *data);
  * STATUS_NOT_FOUND if the instance has no lease. */
 MUST_USE enum status look_changed_lease(struct view *view, uint64_t namespace_id, struct slice name,
                                         uint64_t *epoch, uint64_t *ttl_ms);
-/* Returns STATUS_OK if the registration @epoch has a lease, or STATUS_NOT_FOUND if it has ended. */
+/* Returns STATUS_OK if the instance that registered with @epoch still has its lease, and
+ * STATUS_NOT_FOUND otherwise. */
 MUST_USE enum status look_lease(struct view *view, uint64_t epoch);
 
 /* Read one schedule, or a page of schedules (see view.h). */
@@ -92,7 +95,8 @@ MUST_USE enum status look_schedules(struct view *view, uint64_t namespace_id, en
                                     struct buffer *position, schedule_row_cb cb, void *data);
 /* Callback for the next two functions, which cover all namespaces. Return false to stop. */
 typedef bool (*due_schedule_cb)(void *data, uint64_t namespace_id, const struct schedule_row *row);
-/* List a page of the schedules that are neither paused nor parked, in order of next run time. */
+/* List a page of the schedules in order of next run time. Omits those that are paused, or parked
+ * by an import (schedule.h). */
 MUST_USE enum status look_planned_schedules(struct view *view, struct buffer *position,
                                             due_schedule_cb cb, void *data);
 /* Call @cb for each schedule whose next run time is @now_ms or earlier. */
@@ -103,12 +107,13 @@ MUST_USE enum status look_due_schedules(struct view *view, uint64_t now_ms, due_
 MUST_USE enum status look_next_start(struct view *view, uint64_t namespace_id,
                                      struct slice agent_id, uint64_t *next_start_ms);
 
-/* The tasks that an agent's workers could start at @now_ms, or at the view's time if that is
- * later. */
+/* The result of look_ready(): the tasks that an agent's workers could start at @now_ms, or at the
+ * view's time if that is later. */
 struct ready_view {
-    uint32_t n_tasks;       /* Number of such tasks, capped at @most. */
-    uint64_t first;         /* Object id of the first ready task; 0 if the queue is empty. */
-    uint64_t next_start_ms; /* As in look_next_start(). */
+    uint32_t n_tasks; /* Number of such tasks, capped at @most. */
+    uint64_t first;   /* Object id of the first ready task; 0 if the queue is empty. */
+    /* The time at which the agent's pause and rate limit allow the next start; 0 means now. */
+    uint64_t next_start_ms;
 };
 MUST_USE enum status look_ready(struct view *view, uint64_t namespace_id, struct slice agent_id,
                                 uint64_t now_ms, uint32_t most, struct ready_view *ready);

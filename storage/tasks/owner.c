@@ -32,7 +32,9 @@ enum status owner_check(struct txn *txn, uint64_t namespace_id, struct session_r
     enum status status = origin_current_epoch(txn, &row->epoch);
 
     if (row->epoch == 0) {
-        owner_remove(row); /* A restore invalidates all earlier claims. */
+        /* The session was never claimed, or was claimed before a restore, which invalidates the
+         * claim. */
+        owner_remove(row);
     }
     if (status != STATUS_OK || row->owner.size == 0) {
         return status;

@@ -2,8 +2,8 @@
  *
  * 1. If the instance's lease had ended and no other process took its name, revive the instance.
  * 2. Complete the tasks that the poll reports as done.
- * 3. Confirm or restore the instance's hold on each task that it reports, or tell it to stop.
- * 4. Redeliver assigned tasks that the poll does not report, because that response was lost.
+ * 3. For each task that the poll reports as running, let the worker continue or have it stop.
+ * 4. Redeliver assigned tasks that the poll omits: the response that delivered them was lost.
  * 5. Assign new tasks from the agent's queue, as many as the instance can take.
  *
  * The result is a list of struct polled (storage/schema/tasks/result.h). */
@@ -17,7 +17,8 @@
 
 /* From this feature level on, LIMIT_POLL_BYTES also applies to redelivered tasks. */
 #define LIMITED_REPEAT_LEVEL 3
-/* From this feature level on, LIMIT_HELD_TASKS also applies to tasks that an instance regains. */
+/* From this feature level on, LIMIT_HELD_TASKS also applies when an instance resumes requeued
+ * tasks. */
 #define LIMITED_ADOPTION_LEVEL 3
 
 struct poll {
@@ -27,7 +28,7 @@ struct poll {
     struct instance_row instance;
     struct buffer *list; /* The result: execution->row. */
     uint32_t n_tasks;    /* Number of POLLED_TASK entries in @list. */
-    size_t bytes;        /* Total size of their payloads and progress. */
+    size_t bytes;        /* Total size of the payloads and progress in @list. */
     bool is_full;        /* The size limit left some redeliveries for the next poll. */
 };
 
@@ -78,8 +79,8 @@ static enum status complete_one(struct poll *poll, const struct task_operation *
 
 /* --- Held tasks --- */
 
-/* Check whether the instance can hold @row within LIMIT_HELD_TASKS. This counts the stored list,
- * because the instance may have been assigned tasks that this poll omits. */
+/* Set *@may if the instance can hold @row within LIMIT_HELD_TASKS. Count its stored list of tasks,
+ * not those in the poll, because the poll may omit some that were assigned to it. */
 static enum status may_hold(const struct poll *poll, const struct task_row *row, bool *may)
 {
     struct held_tasks held;
@@ -262,8 +263,8 @@ static enum status run(struct poll *poll)
             status = keep_one(poll, &poll->given->held[i]);
         }
     }
-    /* A poll that completes tasks is exempt from the quota on stored responses. So if that quota
-     * is exhausted, the poll must not return payloads. */
+    /* If the quota on stored responses is exhausted, deliver no tasks. A poll that completes tasks
+     * is accepted despite that quota, so its stored response must not grow by their payloads. */
     if (status != STATUS_OK || poll->execution->has_no_room_for_answer) {
         return status;
     }

@@ -78,8 +78,8 @@ static enum status save(struct execution *execution, const struct schedule_row *
 
 /* --- Client operations --- */
 
-/* Read the schedule and check the preconditions. Returns false if the caller must stop, with an
- * error in *@status or a rejection in @result. Unless @is_needed, a missing one has revision 0. */
+/* Read the schedule and check the preconditions. Returns false with an error in *@status or a
+ * rejection in @result. A missing schedule is rejected if @is_needed; otherwise @row is zeroed. */
 static bool find_for(struct execution *execution, const struct operation *operation, bool is_needed,
                      struct schedule_row *row, struct operation_result *result, enum status *status)
 {
@@ -238,7 +238,8 @@ static enum status unpark(struct execution *execution, const struct schedule_row
 enum status schedule_unpark(struct execution *execution, uint64_t namespace_id, struct slice first,
                             uint32_t *budget)
 {
-    const uint32_t record_bytes = 32u << 10; /* A large task counts as several records. */
+    /* A schedule costs one extra unit of @budget per this many bytes. */
+    const uint32_t record_bytes = 32u << 10;
     struct key prefix = key_prefix_of_id(KEY_SCHEDULE, namespace_id);
     struct key from = key_schedule(namespace_id, first);
     enum status status = execution_enter_id(execution, namespace_id);
@@ -258,8 +259,8 @@ enum status schedule_unpark(struct execution *execution, uint64_t namespace_id, 
             break;
         }
         if (*budget == 0) {
-            /* Continue at now_ms + 1: maintenance deletes the current entry, which may be at
-             * now_ms. */
+            /* Schedule the remaining work for now_ms + 1. At now_ms, the new due-queue entry
+             * could have the same key as the current one, which maintenance deletes next. */
             return expiry_set(execution->txn, DUE_PARKED, namespace_id, row.id, 0,
                               execution->now_ms + 1);
         }
@@ -296,12 +297,13 @@ static enum status create_task(struct execution *execution, const struct schedul
     return status;
 }
 
-/* From this feature level on, a first run time is ignored if the schedule changed after the
- * leader computed it. */
+/* From this feature level on, is_outdated() detects a run time that the leader computed from an
+ * older version of the schedule, and that time is ignored. */
 #define CURRENT_PLAN_LEVEL 4
 
-/* True if the schedule changed after the leader read it, at the revision in @seen. Comparing
- * next_at_ms cannot detect a second change of the timing, because each change resets it to 0. */
+/* True if @row still needs its next run time, and has changed since the revision in @seen, at which
+ * the leader read it. The caller's comparison of next_at_ms misses this case: every change of the
+ * timing resets next_at_ms to 0, so it is 0 both before and after a second change. */
 static bool is_outdated(const struct execution *execution, const struct schedule_row *row,
                         const struct condition *seen)
 {
@@ -324,7 +326,9 @@ static enum status run(struct execution *execution, const struct schedule_run *r
     }
     if (!is_among_due(&was) || was.next_at_ms != run->was_ms ||
         is_outdated(execution, &was, seen)) {
-        return STATUS_OK; /* The schedule has changed since, or this run was already executed. */
+        /* Skip the run: the schedule changed after the leader read it, or the run was already
+         * executed. */
+        return STATUS_OK;
     }
     row = was;
     row.next_at_ms = run->next_ms;

@@ -23,7 +23,8 @@ MUST_USE enum status schedule_remove(struct execution *execution, const struct s
  * it creates no tasks until schedule_unpark() reaches it or a client changes it. */
 MUST_USE enum status schedule_add_parked(struct execution *execution, struct schedule_row *row);
 
-/* Unpark the schedules from id @first on. If @budget runs out, maintenance continues (noun.h). */
+/* Activate the schedules that schedule_add_parked() parked, starting at the id @first. If
+ * @budget runs out, a later maintenance step continues (noun.h). */
 MUST_USE enum status schedule_unpark(struct execution *execution, uint64_t namespace_id,
                                      struct slice first, uint32_t *budget);
 

@@ -94,7 +94,7 @@ static int compare_failures(const void *left, const void *right)
     return order != 0 ? order : (a->revision < b->revision) - (a->revision > b->revision);
 }
 
-/* Summarize the leading failures that share one error type, out of @n sorted @failures. */
+/* Build the group for the error type of failures[0]. The @n @failures are sorted by type. */
 static struct failure_group make_group(const struct failure *failures, size_t n, uint64_t now_ms)
 {
     struct failure_group group = {.type = failures->type,

@@ -18,7 +18,7 @@ struct waiting_group {
 };
 
 struct failure_group {
-    struct slice type; /* Empty means null. */
+    struct slice type; /* The error type; empty if the tasks have none. */
     uint64_t count;
     struct slice newest_id;
     struct slice newest_message;

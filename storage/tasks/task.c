@@ -277,7 +277,8 @@ static enum status count_in_lane(struct txn *txn, const struct task_row *was,
     lane.active += new_part.active - old_part.active;
     lane.waiting += new_part.waiting - old_part.waiting;
     if (old_part.waiting > new_part.waiting && new_part.active > 0) {
-        lane.first_number = was->place_number + 1; /* Tasks are activated from the front. */
+        /* Tasks leave the lane's queue in order, so the remaining ones have higher numbers. */
+        lane.first_number = was->place_number + 1;
     }
     if (now != NULL && new_part.waiting > old_part.waiting) {
         lane.next_number = now->place_number + 1;
@@ -339,7 +340,8 @@ static enum status write_row(struct execution *execution, bool is_new, const str
     return txn_put(execution->txn, key_slice(&key), buffer_slice(payload));
 }
 
-/* Remove all records of the task. Does not update the namespace's or the agent's counters. */
+/* Remove the task's records, and queue its steps for purging. Does not update the namespace's or
+ * the agent's counters. */
 static enum status remove_records(struct execution *execution, uint64_t namespace_id,
                                   const struct task_row *row)
 {

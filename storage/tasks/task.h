@@ -81,7 +81,8 @@ MUST_USE enum status task_read_text(struct txn *txn, const struct task_row *row,
 MUST_USE enum status lane_read(struct txn *txn, uint64_t agent, struct slice lane,
                                struct lane_row *row);
 
-/* Charge one task, which counts as several records, to the @budget of a maintenance step. */
+/* Subtract the cost of handling one task from @budget, the number of records that a maintenance
+ * step may still touch. */
 static inline void task_spend(uint32_t *budget)
 {
     const uint32_t records = 4;

@@ -5,7 +5,7 @@
 #include "storage/tasks/life.h"
 #include "storage/tasks/task.h"
 
-/* --- The reason --- */
+/* --- Why a task is waiting, and since when --- */
 
 static uint64_t waits_since_ms(const struct task_row *task, uint64_t now_ms)
 {
@@ -136,11 +136,11 @@ enum status waiting_explain(struct view *view, uint64_t namespace_id, const stru
     return STATUS_OK;
 }
 
-/* --- The longest wait --- */
+/* --- How long an agent's oldest ready task has waited --- */
 
-/* Lower *@since_ms to the earliest time at which one of the first ready tasks became ready. The
- * queue is sorted by that time minus a priority bonus, so the scan can stop at the first task whose
- * sort key is at least *@since_ms. */
+/* Scan up to WAITING_READY_TASKS tasks of the ready queue, and lower *@since_ms to the earliest
+ * time at which one of them became ready. The sort key is that time minus a priority bonus, so the
+ * scan can stop at the first task whose key is at least *@since_ms. */
 static enum status find_oldest(struct view *view, uint64_t namespace_id, struct cursor *cursor,
                                struct key first, uint64_t *since_ms)
 {

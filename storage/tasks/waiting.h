@@ -1,5 +1,5 @@
 /* Explains why a queued task is not running. The reason is not stored, but computed on each read
- * from the rows of the task and its agent. Any thread; see storage/state/view.h. */
+ * from the task, its agent and the namespace's mode. Any thread; see storage/state/view.h. */
 #ifndef HOLDFAST_STORAGE_TASKS_WAITING_H
 #define HOLDFAST_STORAGE_TASKS_WAITING_H
 
@@ -25,11 +25,12 @@ enum wait_reason {
 struct waiting {
     enum wait_reason reason;
     uint64_t since_ms;
-    uint64_t until_ms;    /* When the reason ends; 0 if unknown. */
+    uint64_t until_ms;    /* When @reason stops applying; 0 if unknown. */
     struct slice task_id; /* A task that this one waits for; empty if none is known. */
 };
 
-/* How many of a blocked task's newest parts are searched for an unfinished one. */
+/* To name a task that a blocked task waits for, at most this many of the tasks that block it are
+ * examined, newest first. */
 #define WAITING_PARTS 64u
 /* How many of an agent's ready tasks are searched for the oldest. The search misses a task that
  * is queued behind this many tasks of higher priority. */
