@@ -187,8 +187,9 @@ static void write_upsert(const struct mirror_layout *layout, struct buffer *sql)
     }
 }
 
-/* Versions with feature level 4 cannot write to a table with the column "parent". So the column is
- * added only with the first child task, whose existence proves that all nodes were upgraded. */
+/* Write an upsert for tasks that adds the column "parent" only with the first child task. Versions
+ * with feature level 4 cannot write to a table with that column, and a child task proves that all
+ * nodes were upgraded. */
 static void write_task_upsert(const struct mirror_layout *without_parent, struct buffer *sql)
 {
     buffer_append_string(sql,

@@ -32,7 +32,7 @@ struct mirror_record {
     union {
         struct namespace_row space;
         struct event_row event;
-        struct item_row item; /* Its value is set only if the item is JSON. */
+        struct item_row item; /* item.value is set only for a JSON item. */
         struct agent_row agent;
         struct task_row task;
     };

@@ -5,7 +5,7 @@
 
 #include "storage/archive/postgres/postgres_connection.h"
 
-/* Rows per DELETE statement. Even with the largest items, that is only 4 GiB. */
+/* Rows per DELETE statement. Even with the largest items, one statement deletes only 4 GiB. */
 #define MIRROR_DELETE_ROWS 1000
 
 /* Delete the contents of the namespace @ns, or of all namespaces if it is NULL. The table

@@ -8,14 +8,16 @@ enum status mirror_history_stamp(struct view *view, struct mirror_position *posi
     enum status status = change_read(view->txn, position->revision, &set);
 
     if (status == STATUS_OK) {
-        /* Use the revision's own time. After a full copy, time_ms is when the copy began. */
+        /* Use the revision's own time, because after a full copy, time_ms is when the copy began.
+         */
         position->time_ms = set.time_ms;
     }
     position->updated_ms = view->state->time_ms;
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-/* Return STATUS_MISMATCH if, in this history, @revision cannot have a time within these bounds. */
+/* Return STATUS_MISMATCH if this node's history rules out that @revision was made between
+ * @earliest_ms and @latest_ms. */
 static enum status check_revision(struct view *view, uint64_t revision, uint64_t earliest_ms,
                                   uint64_t latest_ms)
 {
@@ -27,8 +29,8 @@ static enum status check_revision(struct view *view, uint64_t revision, uint64_t
     }
     status = change_read(view->txn, revision, &set);
     if (status != STATUS_OK) {
-        /* An expired change record is no mismatch: either the cluster was idle for an hour, or the
-         * next round finds a gap in the change log and copies everything anyway. */
+        /* Accept a revision that has left the change log. Either the cluster was idle for an
+         * hour, or the mirror will find a gap in the change log and copy everything anyway. */
         return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
     return set.revision == revision && set.time_ms >= earliest_ms && set.time_ms <= latest_ms

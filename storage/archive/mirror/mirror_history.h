@@ -1,5 +1,5 @@
-/* Checks that a mirror's position belongs to this cluster's history. After all disks were reverted
- * to a snapshot, the cluster has the same id, and reuses the lost revisions for other changes.
+/* Checks that a mirror's position belongs to this cluster's history. If all nodes' disks are rolled
+ * back, the cluster keeps its id, and reuses the lost revisions for other changes.
  *
  * Within one history, a revision has the same time on all nodes, and time never decreases. So the
  * times in a position identify its history. Both functions can fail with STATUS_CORRUPT or
