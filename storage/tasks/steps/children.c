@@ -86,8 +86,9 @@ static enum status read_first(struct execution *execution, enum task_attribute i
     return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
 }
 
-/* This function and the next return STATUS_END when nothing is left to do. Children of an
- * earlier task with this id sort first, so if one child must stay, all later ones must too. */
+/* cancel_first() and remove_first() handle the oldest child in their index. They return STATUS_END
+ * if there is none or it must be left alone. Later children must then be left alone too, because
+ * the children of an earlier task with the same id sort first. */
 static enum status cancel_first(struct execution *execution, struct slice id)
 {
     struct task_row parent;
@@ -135,7 +136,9 @@ enum status children_maintain(struct execution *execution, uint64_t namespace_id
         }
     }
     if (status == STATUS_OK) {
-        return schedule(execution, id); /* Out of budget: continue in a later step. */
+        /* The budget is used up, so schedule another maintenance step for the remaining
+         * children. */
+        return schedule(execution, id);
     }
     return status == STATUS_END ? STATUS_OK : status;
 }

@@ -3,7 +3,8 @@
 #include "storage/schema/feature.h"
 #include "storage/state/view_walk.h"
 
-#define PURGE_UNIT_BYTES 8192U /* A purge is charged one extra record per this many bytes. */
+/* Deleting a step costs one extra unit of the maintenance budget per this many bytes. */
+#define PURGE_UNIT_BYTES 8192U
 
 enum status step_read(struct txn *txn, const struct task_row *task, enum step_kind kind,
                       struct slice name, struct step_row *step)
@@ -79,7 +80,7 @@ enum status step_time_out(struct execution *execution, const struct task_row *ta
     enum status status = step_read(execution->txn, task, STEP_KIND_WAIT, name, &wait);
 
     if (status != STATUS_OK || !step_is_overdue(&wait, execution->now_ms)) {
-        /* During an import, the record may not have arrived yet. */
+        /* A missing wait is not an error: an import may not have stored it yet. */
         return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
     wait.status = STEP_TIMED_OUT;

@@ -33,8 +33,8 @@ MUST_USE enum status step_signal(struct execution *execution, struct task_row *t
 /* True if @wait is still pending although its deadline has been reached. */
 bool step_is_overdue(const struct step_row *wait, uint64_t now_ms);
 
-/* Mark the wait @name as timed out, if it exists and is overdue. The timeout is stored so that
- * it still holds if the task moves to a cluster whose clock is earlier. */
+/* Mark the wait @name as timed out, if it exists and is overdue. Storing this status keeps the wait
+ * timed out even if the task is later imported into a cluster whose clock is behind. */
 MUST_USE enum status step_time_out(struct execution *execution, const struct task_row *task,
                                    struct slice name);
 

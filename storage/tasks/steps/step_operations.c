@@ -1,5 +1,5 @@
 /* The operations that store a step, suspend a task, and send a signal. Each does all its checks
- * before it writes, because a transaction may skip a rejected signal without rolling back. */
+ * before it writes: a transaction may continue after a rejected signal, without a rollback. */
 #include "storage/tasks/action.h"
 #include "storage/tasks/life.h"
 #include "storage/tasks/operations.h"
@@ -33,7 +33,8 @@ static struct step_row ended_record(const struct execution *execution, enum step
                              .ended_at_ms = execution->now_ms};
 }
 
-/* Add a record and lower attempt to 1, so attempts and backoff count from the last progress. */
+/* Add @step, and reset the task's attempt number to 1. Thus max_attempts and the backoff count
+ * only the attempts since the last new step or wait. */
 static enum status add_progress(struct execution *execution, struct task_row *task,
                                 struct step_row *step)
 {
