@@ -4,7 +4,7 @@ import express from 'express'
 import { Holdfast } from 'holdfast-client'
 import { login, refuse } from './login.js'
 
-const hf = new Holdfast() // The variables HOLDFAST_ENDPOINTS, _NAMESPACE, _TOKEN and _CA configure it.
+const hf = new Holdfast() // Configured by the variables HOLDFAST_ENDPOINTS, _NAMESPACE, _TOKEN and _CA.
 const app = express()
 const files = (path) => express.static(fileURLToPath(new URL(path, import.meta.url)))
 app.use(files('public'))
@@ -17,7 +17,8 @@ function textOf({ body }) {
   return text && text.length <= 8000 ? text : refuse(400, 'A message needs 1 to 8000 characters.')
 }
 
-// A cancelled task still appends its partial answer. Wait for that, or it would land after the next question.
+// Cancel the chat's answer tasks, and wait until they end. A cancelled task still appends its partial answer, which
+// must come before the next question.
 async function stop(chat) {
   for await (const task of hf.tasks.list({ session_id: chat.id })) {
     if (task.lane !== chat.id || !['queued', 'running'].includes(task.status)) continue

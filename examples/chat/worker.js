@@ -1,4 +1,4 @@
-// The assistant's worker. A handler's task.effects commit together with the task's completion, so exactly once.
+// The assistant's worker. Writes in task.effects commit with the task's completion, so they apply exactly once.
 import { Holdfast, flagOutage } from 'holdfast-client'
 import { model } from './model.js'
 
@@ -27,7 +27,7 @@ async function answer(task) {
   task.effects.sessions.append(task.session_id, [{ id: draft.id, type: 'answer', data }])
 }
 
-// The new task has no lane, so the chat can continue while it waits.
+// Create a task that waits for approval. With `lane: null`, it does not block the chat's later tasks.
 function askForApproval({ id, session_id, user_id, effects }, note) {
   const task = { id: `${id}.remember`, agent_id: 'assistant', type: 'remember', payload: { note } }
   effects.tasks.create({ ...task, session_id, user_id, lane: null })
