@@ -2,7 +2,7 @@
 
 static const struct setting {
     const char *assignment;
-    int since_version; /* The oldest server version that supports it, as in PQserverVersion(). */
+    int since_version; /* The oldest PQserverVersion() that supports the setting. */
     bool needs_session;
 } settings[] = {
     {"lock_timeout = '10s'", 0, false},

@@ -131,7 +131,8 @@ static void look_up(struct search *search, const char *host)
     CHECK(uv_loop_close(&search->loop) == 0);
 }
 
-/* Resolve the host name of @named, and add one target per address, or one target with the error. */
+/* Resolve the host name of @named, and add one entry per address to @targets. If the lookup fails,
+ * add one entry that holds the error. */
 static enum status add_addresses(struct postgres_targets *targets,
                                  const struct postgres_target *named, uint64_t limit_ms,
                                  const struct repository_options *repository, struct error *error)
@@ -176,8 +177,8 @@ static const char *value_of(const PQconninfoOption *options, const char *keyword
     return value == NULL || value[0] == '\0' ? NULL : value;
 }
 
-/* Return a copy of element @n of a comma-separated @list, or NULL if it is empty. A single port
- * applies to all hosts. */
+/* Return a copy of element @n of a comma-separated @list, or NULL if it is empty. If @is_port and
+ * the list has one element, return that for any @n, because a single port applies to all hosts. */
 static char *nth(const char *list, unsigned n, bool is_port)
 {
     char *element =
@@ -222,7 +223,7 @@ enum status postgres_targets_find(const PQconninfoOption *options, uint64_t limi
                                   uint64_t end_ms, const struct repository_options *repository,
                                   struct postgres_targets *targets, struct error *error)
 {
-    /* With a service, ignore the environment: libpq's service file takes precedence over it. */
+    /* If a libpq service is named, ignore the environment: the service file takes precedence. */
     bool has_service = value_of(options, "service", false) != NULL;
     const char *hosts = value_of(options, "host", has_service);
     const char *addresses = value_of(options, "hostaddr", has_service);

@@ -1,5 +1,5 @@
-/* Expands a URL into the servers to try: every address of every host. libpq itself tries the next
- * server only when one refuses the connection, which a hanging machine never does. */
+/* Expands a URL into the servers to try: every address of every host. This is not left to libpq,
+ * which tries the next server only if one refuses the connection, and not if it hangs. */
 #ifndef HOLDFAST_STORAGE_ARCHIVE_POSTGRES_TARGETS_H
 #define HOLDFAST_STORAGE_ARCHIVE_POSTGRES_TARGETS_H
 
