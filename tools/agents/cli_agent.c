@@ -144,7 +144,8 @@ static enum cli_exit run_get(struct cli *cli)
     code = fetch(cli, "/summary", &summary);
     if (code == CLI_OK) {
         (void)json_object_set_new(agent, "summary", summary); /* Cannot fail: both are objects. */
-    } else if (code != CLI_NOT_FOUND) { /* Older nodes have no summary route. */
+        /* Older nodes have no summary route, so on 404 the agent is shown without a summary. */
+    } else if (code != CLI_NOT_FOUND) {
         json_decref(agent);
         return code;
     }
@@ -179,7 +180,7 @@ static void set_limit(const struct cli_options *options, enum cli_flag flag, con
 {
     uint64_t limit;
 
-    /* The value was already validated when the command line was parsed. */
+    /* Parsing cannot fail here: the value was validated with the rest of the command line. */
     if (cli_given(options, flag) &&
         cli_parse_quota(flag, options->values[flag], &limit) == STATUS_OK) {
         set_number(patch, name, limit);

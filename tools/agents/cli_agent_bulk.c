@@ -7,7 +7,7 @@
 
 struct action {
     const char *path;
-    const char *counter; /* Response member with the number of changed tasks. */
+    const char *counter; /* Name of the response's JSON field that counts changed tasks. */
     const char *outcome; /* Text printed after the total. */
 };
 
@@ -128,8 +128,9 @@ static enum cli_exit run_retry(struct cli *cli)
     if (code != CLI_OK) {
         return code;
     }
-    /* Prefer a filtered request, whose max_revision skips tasks that fail again meanwhile.
-     * Filters need feature level 3, which is detected by the agent's "manual" member. */
+    /* Prefer a request with a filter, whose max_revision skips tasks that fail again meanwhile.
+     * Filters need feature level 3. The agent's document has the field "manual" only if they are
+     * supported. */
     has_selections = json_object_get(agent, "manual") != NULL;
     json_decref(agent);
     return has_selections ? run_selection(cli, &retry) : repeat(cli, &retry, NULL);

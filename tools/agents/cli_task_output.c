@@ -4,7 +4,8 @@
 
 #define MOST_NOTED_ERRORS 5U
 
-/* Returns NULL if the task has succeeded, because its error is then that of an earlier attempt. */
+/* The error of @task, if any. Returns NULL for a succeeded task, whose error can only be that of
+ * an earlier attempt. */
 static const json_t *error_of(const json_t *task)
 {
     bool has_succeeded = strcmp(cli_text_of(task, "status"), "succeeded") == 0;

@@ -8,7 +8,7 @@
 void cli_print_tasks(struct cli *cli, const json_t *rows);
 
 /* Add the error messages of the newest unsuccessful tasks among @rows to cli->notes, newest first.
- * @rows are in the order that --order has selected. */
+ * @rows must be sorted newest first, or oldest first with --order asc. */
 void cli_note_task_errors(struct cli *cli, const json_t *rows);
 
 /* Print all fields of @task, the reason why it is waiting, and its unsuccessful attempts. */

@@ -12,8 +12,10 @@
 #define FAILURE_PREFIX OWN_PREFIX "failure/"
 
 struct ordered {
-    json_int_t place; /* The record's seq; for a failure, the seq of its step. */
-    json_int_t rank;  /* Tie-breaker: the seq of a failure that follows its step, else 0. */
+    /* Sort key: the record's seq or, for a failure record, the seq of the step that failed. */
+    json_int_t place;
+    /* Tie-breaker: the record's own seq if @place is that of its step; otherwise 0. */
+    json_int_t rank;
     json_t *record;
 };
 
@@ -151,8 +153,8 @@ static bool has_failures(const json_t *page)
     return false;
 }
 
-/* Move the failure records of @page from "items" to "failures". Keep only rows named @name or,
- * if @name is NULL, all but the client library's internal records. */
+/* Move the failure records of @page from "items" to "failures", and sort both arrays. Keep only
+ * records named @name. If @name is NULL, drop only the client library's other internal records. */
 static void arrange(const struct cli *cli, const char *name, json_t *page)
 {
     const json_t *records = json_object_get(page, "items");
@@ -190,8 +192,8 @@ static enum cli_exit run_steps(struct cli *cli)
     json_t *page;
     enum cli_exit code = fetch_records(cli, NULL, false, &page);
 
-    /* Values can be large, so fetch them only for --values or if there are failures: a failure
-     * record names its step only in its value. */
+    /* Values can be large, so the first request omits them. Fetch again with values for --values,
+     * or if there are failure records, which name their step only in their value. */
     if (code == CLI_OK && (with_values || has_failures(page))) {
         const char *only = has_failures(page) ? NULL : name;
 
