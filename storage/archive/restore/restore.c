@@ -1,4 +1,5 @@
-/* Runs a restore: tries each starting point in turn, until one of them leads to the target. */
+/* Runs a restore: tries each starting point (usually a full backup) in turn, until the replay from
+ * one of them reaches the requested point. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -132,7 +133,7 @@ static void on_store_damage(void *data, const char *what)
 {
     struct restore *restore = data;
 
-    (void)what; /* The store call that found the damage returns an error. */
+    (void)what; /* Not needed: the store call that found the damage returns an error. */
     restore->facts.is_copy_damaged = true;
 }
 

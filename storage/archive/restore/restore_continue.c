@@ -1,7 +1,8 @@
 /* Continues a restore from an existing copy of the state.
  *
- * Nothing is written to the copy until it is known to share the archive's history: the log entry or
- * full backup at its index has the same time, or else the next entry produces the recorded hash. */
+ * Nothing is written to the copy until it is known to share the archive's history. The archived log
+ * entry or full backup at the copy's index must have the copy's time. If there is neither,
+ * replaying the next entry must produce the recorded hash. */
 #include <inttypes.h>
 
 #include "base/text/timestamp.h"
@@ -43,8 +44,8 @@ static enum status find_recorded(const struct chain_reader *chain, uint64_t inde
     return status;
 }
 
-/* Compare the copy with the archive at the copy's index. Only a different time proves another
- * history, because a damaged node may have recorded a wrong hash. */
+/* Compare the copy with the archive at the copy's index, and fail if the times differ. A different
+ * hash is only counted, because a damaged node may have recorded a wrong one. */
 static enum status confirm_history(struct restore *restore, struct error *error)
 {
     const struct restore_facts *facts = &restore->facts;

@@ -107,7 +107,8 @@ static struct restore_point end_of_all(const struct restore *restore)
     return all;
 }
 
-/* Limit the target time to delay_ms before the archive's end, but not before its oldest point. */
+/* Cap the target time at the archive's end minus delay_ms. The cap is never earlier than the oldest
+ * restorable point. */
 static void apply_delay(struct restore *restore)
 {
     struct restore_options *options = &restore->options;
@@ -227,7 +228,7 @@ void restore_describe_start(struct restore *restore, const struct restore_start 
     facts->time_ms = full.time_ms;
 }
 
-/* --- The target --- */
+/* --- Checking that the requested point can be restored --- */
 
 enum status restore_refuse_target(const struct restore *restore, struct error *error)
 {

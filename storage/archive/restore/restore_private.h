@@ -7,7 +7,8 @@
 #include "storage/archive/restore/restore.h"
 #include "storage/machine/replay.h"
 
-/* A starting point: a state from which log entries are replayed up to the target. */
+/* A starting point: a full backup, or the point that the cluster itself was restored from. Log
+ * entries are replayed from there up to the requested point (the "target"). */
 struct restore_start {
     const struct chain_reader *chain;
     const struct catalog_full *full; /* NULL to start from the chain's parent (parent.h). */
@@ -64,8 +65,8 @@ struct restore {
 
 void restore_tell(struct restore *restore, enum restore_phase phase, uint64_t bytes,
                   uint64_t of_bytes);
-/* Report @bytes of work, which may sleep to limit the rate. Returns STATUS_CANCELED if the restore
- * was canceled, else the result of on_work(). */
+/* Report @bytes of work to on_work(), which may sleep to limit the rate. Returns STATUS_CANCELED if
+ * the restore was canceled, else the result of on_work(). */
 MUST_USE enum status restore_work(struct restore *restore, uint64_t bytes, struct error *error);
 /* Report an unusable object, and count it. */
 void restore_note_damage(struct restore *restore, const char *why, bool is_merged);

@@ -32,7 +32,8 @@ static void add_object(struct way *way, const char *name, uint64_t size_bytes)
     (void)snprintf(way->objects[way->n++].name, NAMES_BYTES, "%s", name);
 }
 
-/* Queues all later objects, because the listing does not show which one contains the target. */
+/* Prefetches all objects up to the chain's end, because the listing does not show which one
+ * contains the requested point. */
 enum status restore_read_ahead(struct restore *restore, const struct manifest *manifest,
                                const struct chain_walk *walk, struct error *error)
 {
@@ -105,7 +106,7 @@ static enum status refuse_mismatch(struct restore *restore, struct error *error)
                          ", the copy does not have the hash that the archive recorded",
                          attempt->first_mismatch_index);
     }
-    /* If no hash ever matched, a damaged node may have made the full backup. */
+    /* If no hash ever matched, try an older full backup: a damaged node may have made this one. */
     attempt->blames_start = !attempt->has_matched;
     timestamp_format(attempt->last_match.time_ms, time_text);
     return error_set(error, STATUS_CORRUPT,
@@ -117,8 +118,8 @@ static enum status refuse_mismatch(struct restore *restore, struct error *error)
                      restore->facts.index, attempt->last_match.revision, time_text);
 }
 
-/* Decide whether hash mismatches fail the restore. Only the last entry counts: the hash covers all
- * records, so an earlier error would still show there. */
+/* Decide whether hash mismatches fail the restore. They do not if the last entry's hash matches,
+ * because the hash covers all records, so a wrong record would still show there. */
 static enum status judge_mismatches(struct restore *restore, struct error *error)
 {
     const struct restore_attempt *attempt = &restore->attempt;
@@ -129,7 +130,8 @@ static enum status judge_mismatches(struct restore *restore, struct error *error
     if (restore->facts.mismatches == 0) {
         return STATUS_OK;
     }
-    /* accepts_mismatch is ignored after a switch of chains: only a hash proves a common history. */
+    /* Ignore accepts_mismatch if entries came from several chains, because only a matching hash
+     * proves that the chains have the same history. */
     if (!ends_well && (!options->accepts_mismatch || attempt->has_switched)) {
         return refuse_mismatch(restore, error);
     }
@@ -154,7 +156,7 @@ static enum status execute(struct restore *restore, const struct step *step, str
 {
     struct restore_attempt *attempt = &restore->attempt;
     struct restore_facts *facts = &restore->facts;
-    /* A step may cover a run of indexes without entries that extends past the target. */
+    /* A step without an entry may cover several indexes, so do not advance past to_index. */
     const uint64_t index =
         step->index < restore->options.to_index ? step->index : restore->options.to_index;
     enum status status = replay_execute(attempt->replay, index, step->term,
@@ -223,7 +225,8 @@ static enum status replay_object(struct restore *restore, const struct chain_obj
     if (object->last_index > attempt->damaged_end) {
         attempt->damaged_end = object->last_index;
     }
-    /* Damage after the target revision is harmless, so count it like a damaged merged backup. */
+    /* Damage after the requested revision is harmless, so count it in facts.damaged, like a damaged
+     * merged backup, and not in facts.bypassed. */
     restore_note_damage(restore, error->text,
                         object->is_merged ||
                             restore->facts.revision == restore->options.to_revision);
@@ -270,8 +273,8 @@ static bool is_finished(const struct restore *restore)
     return is_at_target(restore) || is_at_end(restore);
 }
 
-/* Replay the attempt's chain. If it gets stuck, try the other chains in turn: all nodes with a
- * chain of their own archived the same entries. */
+/* Replay the attempt's chain. If it lacks the next entry, try the other chains in turn. They were
+ * written by other nodes of the same cluster, and so have the same entries. */
 static enum status follow_chains(struct restore *restore, struct error *error)
 {
     const struct chain_reader *stuck = restore->attempt.chain;

@@ -1,4 +1,5 @@
-/* Loads the state that a restore starts from: a full backup, or a restored cluster's parent. */
+/* Loads the state that a restore starts from: a full backup or, if the cluster was itself restored,
+ * the old cluster's state at that point (parent.h). */
 #include <inttypes.h>
 
 #include "storage/archive/backup/full.h"
@@ -8,7 +9,7 @@
 
 #define CACHED_BYTES (8U << 20) /* Page cache limit while importing a temporary state. */
 
-/* --- A full backup --- */
+/* --- Starting from a full backup --- */
 
 struct import {
     struct restore *restore;
@@ -136,10 +137,10 @@ static enum status load_full(struct restore *restore, const struct chain_reader 
     return status;
 }
 
-/* --- A parent --- */
+/* --- Starting from the old cluster that this one was restored from --- */
 
-/* Restore the old cluster up to the parent's point. The result is checked against the parent's
- * hash instead of the archive's, because the original restore may have accepted a mismatch. */
+/* Restore the old cluster up to the point in @parent. The result must have the hash in @parent, not
+ * the one in the old backups, because the original restore may have accepted a hash mismatch. */
 static enum status restore_old_cluster(struct restore *restore, const struct parent *parent,
                                        const char *directory, struct error *error)
 {
