@@ -90,7 +90,8 @@ function Chat({ id, title, events, drafts, tasks, connected, error }) {
           <button onClick=${act('decide', { approval, approved: false })}>Decline</button>`
       }
     </article>`
-  const messages = useMemo(() => html`<div>${events.map(message)}</div>`, [events, tasks]) // Skips draft updates.
+  // Memoized, so that updates of a draft do not render all messages again.
+  const messages = useMemo(() => html`<div>${events.map(message)}</div>`, [events, tasks])
   const usual = task?.status === 'queued' ? 'Waiting for a worker…' : 'Thinking…'
   const progress = task?.error?.type === 'outage' ? 'The model is unavailable. Waiting for it to return…' : usual
   const empty = id
