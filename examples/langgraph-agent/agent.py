@@ -36,7 +36,7 @@ def model_for(question: str, notes: list[str]) -> BaseChatModel:
             base_url=url,
             model=os.environ["MODEL"],
             api_key=key,
-            max_retries=0,  # Holdfast retries, and the task occupies no slot meanwhile.
+            max_retries=0,  # Holdfast retries instead; the waiting task holds no worker slot.
             stream_chunk_timeout=None,  # A reasoning model can be silent for minutes.
         )
     text = "\n\n".join([f"You wrote: “{question[:200]}”", *notes, FAKE])
@@ -67,7 +67,7 @@ async def call_model(state: MessagesState, config: RunnableConfig) -> dict[str, 
     try:
         reply = await ask(model, [system, *state["messages"][-40:]])
     except Exception as error:
-        flag_outage(error)  # If the provider is down, the task waits, and repeats only this node.
+        flag_outage(error)  # In an outage, the task waits, then reruns only this graph node.
         raise
     if not reply.text.strip():
         raise Fail("the model returned an empty answer")
@@ -79,8 +79,8 @@ graph = builder.compile(checkpointer=saver)
 
 
 async def run_graph(task: AsyncTask, chat: list[tuple[str, str]], draft: DraftWriter) -> str:
-    # The graph's thread mirrors the chat, but lacks the new question. After a stop or a regenerate,
-    # the last answer differs too. Pass only that difference as the input.
+    # The graph's checkpoint holds the chat's messages, but not the new question. If the user
+    # stopped or regenerated the last answer, that differs too. Pass only the difference as input.
     config: RunnableConfig = {"configurable": {"thread_id": task.session_id}}
     checkpoint = await saver.aget(config)
     known = checkpoint["channel_values"].get("messages", []) if checkpoint else []
