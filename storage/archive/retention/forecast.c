@@ -59,8 +59,8 @@ struct forecast_sizes forecast_sizes(const struct catalog *catalog,
 
 /* --- Restores --- */
 
-/* Estimate the bytes that the test restore of full backup @i replayed. Only its last revision is
- * recorded, so this assumes that all revisions up to the next full backup are of equal size. */
+/* Estimate the bytes that the test restore of full backup @i replayed. Only the revision that it
+ * reached is recorded, so assume that all revisions up to the next full backup have equal size. */
 static uint64_t tested_replay_bytes(const struct catalog *catalog, size_t i)
 {
     const struct catalog_full *full = &catalog->fulls[i];
@@ -136,7 +136,7 @@ static double growth_rate(const struct catalog *catalog, const struct forecast_p
 uint64_t forecast_retention_ms(const struct catalog *catalog, const struct forecast_plan *plan)
 {
     const double rate = growth_rate(catalog, plan);
-    /* The oldest restorable point needs one full backup before it. */
+    /* Set aside room for one more full backup, from which the oldest point is restored. */
     uint64_t fixed_bytes = plan->full_bytes;
 
     if (plan->capacity_bytes == UINT64_MAX || rate <= 0) {

@@ -1,8 +1,9 @@
-/* Computes a chain's effective retention from the marks that record each change of the setting.
+/* Computes a chain's effective retention from its marks: objects in the repository that each record
+ * a change of --archive-retention.
  *
- * A replaced value stays valid for as long again as it had been set, up to RETENTION_DELAY_MS, and
- * the largest valid value wins. So a higher setting applies at once, a lower one within a week, and
- * a mistyped high one expires soon. Times are in cluster time. No I/O. */
+ * A value that was set for a time T stays valid for another T after it is replaced, up to
+ * RETENTION_DELAY_MS. The largest valid value wins. So a higher setting applies at once, a lower
+ * one within a week, and a mistyped high one expires soon. Times are in cluster time. No I/O. */
 #ifndef HOLDFAST_STORAGE_ARCHIVE_RETENTION_DELAY_H
 #define HOLDFAST_STORAGE_ARCHIVE_RETENTION_DELAY_H
 
