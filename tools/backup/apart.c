@@ -17,7 +17,8 @@
 
 enum ending { ENDING_UNKNOWN, ENDING_RETURNED, ENDING_DAMAGE, ENDING_READ_ERROR };
 
-/* Lives in memory shared by both processes, followed by a copy of apart->result. */
+/* The child's outcome. Stored in memory shared by both processes, and followed there by a copy
+ * of apart->result. */
 struct report {
     volatile sig_atomic_t ending;
     enum status status;
@@ -45,7 +46,9 @@ static void on_crash(int number, siginfo_t *info, void *context)
         report->ending = ENDING_DAMAGE;
         _exit(0);
     }
-    (void)raise(number); /* Any other crash is a bug. SA_RESETHAND restored the default action. */
+    /* Any other crash is a bug, so die of the signal. SA_RESETHAND has restored its default
+     * action. */
+    (void)raise(number);
 }
 
 static _Noreturn void run_child(const struct apart *apart, pid_t parent, const sigset_t *mask)
@@ -65,7 +68,8 @@ static _Noreturn void run_child(const struct apart *apart, pid_t parent, const s
     report->status = apart->run(apart->data, &report->error);
     memcpy(report + 1, apart->result, apart->result_bytes);
     report->ending = ENDING_RETURNED;
-    (void)fflush(NULL); /* Only messages are buffered; a failure cannot be reported. */
+    /* _exit() does not flush stdio. A failure here loses only messages, and cannot be reported. */
+    (void)fflush(NULL);
     _exit(0);
 }
 
@@ -139,7 +143,8 @@ enum status apart_run(struct apart *apart, struct error *error)
     for (size_t i = 0; i < COUNT(passed_on); i++) {
         CHECK(sigaddset(&blocked, passed_on[i]) == 0);
     }
-    (void)fflush(NULL); /* Otherwise both processes would write the buffered output. */
+    /* Flush before fork(), or both processes would write the buffered output. */
+    (void)fflush(NULL);
     CHECK(sigprocmask(SIG_BLOCK, &blocked, &mask) == 0);
     child = fork();
     if (child == 0) {

@@ -14,8 +14,8 @@ static const struct catalog_full *find_full_from(const struct catalog *catalog, 
     return NULL;
 }
 
-/* True if the incremental backups extend beyond @index. A full backup may be a few seconds ahead
- * of them, which is not a gap. */
+/* True if the incremental backups extend beyond @index, so that a replay which stops there has hit
+ * a gap. Full backups do not count: one may be a few seconds ahead of the incremental backups. */
 static bool has_steps_after(const struct catalog *catalog, uint64_t index)
 {
     return (catalog->n_deltas > 0 || catalog->n_merged > 0) &&

@@ -12,7 +12,9 @@
 
 struct row {
     char *directory;
-    bool is_given;      /* False for the set-aside/ subdirectory of the previous row. */
+    /* True for a directory on the command line; false for its set-aside/ subdirectory, which
+     * gets the next row. */
+    bool is_given;
     struct error error; /* Why the directory cannot be recovered; STATUS_OK if it can. */
     struct offline_facts facts;
 };

@@ -1,8 +1,8 @@
 /* Chooses the cluster whose archive holdfast restore --replace reads if --cluster is not given.
  *
  * Each restore creates a new cluster, whose archive begins with a PARENT object that names the
- * cluster it was restored from. For times before the new cluster's creation, its archive holds only
- * the restored point; the history is in the parent's archive. */
+ * cluster it was restored from. The history before that restore is only in the parent's archive.
+ * So if --to-time precedes a cluster's creation, this file follows the PARENT objects back. */
 #include <string.h>
 
 #include "base/text/uuid.h"
@@ -15,8 +15,9 @@
 struct ancestor {
     char id[IDENTITY_CLUSTER_BYTES + 1];
     char parent[IDENTITY_CLUSTER_BYTES + 1]; /* Empty if no parent is recorded. */
-    uint64_t restored_ms; /* Time of the point in the parent that this cluster was restored from. */
-    uint64_t last_ms;     /* Time at which this cluster's archive ends. */
+    /* The time of the parent's state from which this cluster was restored. */
+    uint64_t restored_ms;
+    uint64_t last_ms; /* Time at which this cluster's archive ends. */
 };
 
 static enum status add_chain(struct cli *cli, struct repository *repository, const char *base,
@@ -67,7 +68,8 @@ static enum cli_exit follow_parents(struct cli *cli, struct repository *reposito
     enum cli_exit code = read_ancestor(cli, repository, archive, cluster_id, &chosen);
 
     if (code != CLI_OK) {
-        /* Without an archive, keep the node's cluster: the restore will list the other clusters. */
+        /* If the node's cluster has no archive here, leave @cluster_id unchanged. The restore
+         * then fails and lists the repository's other clusters. */
         return code == CLI_NOT_FOUND ? CLI_OK : code;
     }
     for (unsigned i = 0; i < MAX_ANCESTORS && leads_to_parent(&chosen, time_ms); i++) {
@@ -85,7 +87,9 @@ static enum cli_exit follow_parents(struct cli *cli, struct repository *reposito
          * archive reaches the target time. */
         if (earlier.last_ms < time_ms && !leads_to_parent(&earlier, time_ms)) {
             if (earlier.last_ms <= chosen.restored_ms) {
-                break; /* Both clusters have the same state for that time. */
+                /* Keep @chosen: its parent's archive has nothing newer than the point from which
+                 * @chosen was restored. */
+                break;
             }
             return cli_fail(cli, CLI_USAGE,
                             "that time is before an earlier restore, and after the end of the old "

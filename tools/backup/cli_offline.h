@@ -7,7 +7,8 @@
 #include "tools/cli/cli_run.h"
 
 #define CLI_OFFLINE_ENABLE "sudo systemctl enable --now holdfast"
-#define CLI_OFFLINE_LOCAL  "local" /* --replace source: the node's own archive. */
+/* The source operand of restore --replace that selects the node's own archive. */
+#define CLI_OFFLINE_LOCAL "local"
 
 /* Returns STATUS_INVALID if --data-dir is missing. */
 MUST_USE enum status cli_offline_check(const struct cli_options *options, struct error *error);
@@ -32,8 +33,9 @@ MUST_USE enum status cli_offline_check_restore(const struct cli_options *options
                                                struct error *error);
 enum cli_exit cli_offline_restore(struct cli *cli);
 
-/* Restore @source into @directory without printing the result. Non-empty fields of @self and a
- * non-empty @cluster_id are the defaults for the corresponding flags. */
+/* Restore @source into @directory without printing the result. Unless they are empty, the fields of
+ * @self and @cluster_id are the defaults for --name, --peer-address, --api-address and --cluster.
+ */
 enum cli_exit cli_offline_restore_into(struct cli *cli, const char *source, const char *directory,
                                        const struct identity_member *self, const char *cluster_id,
                                        struct offline_made *made);
@@ -42,8 +44,8 @@ enum cli_exit cli_offline_restore_into(struct cli *cli, const char *source, cons
 enum cli_exit cli_restore_in_place(struct cli *cli);
 
 /* Shared by restore --replace and member rejoin. cli_replace_run() opens --data-dir or its
- * default, calls @run, and restores the ownership of the files. cli_replace_finish() performs the
- * steps that follow replacement_begin(). */
+ * default, calls @run, and restores the ownership of the files. After replacement_begin(),
+ * cli_replace_finish() moves the old node's files aside and completes the replacement. */
 enum cli_exit cli_replace_run(struct cli *cli, enum replacement_kind kind,
                               enum cli_exit (*run)(struct cli *cli,
                                                    struct replacement *replacement));

@@ -18,7 +18,8 @@
 #define DEFAULT_NAME         "n1"
 #define DEFAULT_PEER_ADDRESS "127.0.0.1:7081"
 #define DEFAULT_API_ADDRESS  "127.0.0.1:7080"
-/* Scrub time per --prepare run: a tenth of the 5-minute interval of the timers in deploy/. */
+/* How long each --prepare run checks its copy of the state for damage: a tenth of the 5-minute
+ * interval at which the timers in deploy/ run it. */
 #define SCRUB_MS 30000U
 
 /* Parse the address in @flag, or @otherwise if the flag is absent, and store it in @text in the
@@ -50,7 +51,8 @@ static void on_notice(void *data, const char *what, const char *why)
     cli_warn("%s%s%s", what, why == NULL ? "" : ": ", why == NULL ? "" : why);
 }
 
-/* The snapshot must be a regular file, because building the state rereads parts of it. */
+/* Fail if @path exists but is not a regular file. A pipe does not work, because the restore
+ * rereads parts of the snapshot. */
 static enum cli_exit refuse_what_is_no_file(struct cli *cli, const char *path)
 {
     struct stat there;
@@ -154,8 +156,8 @@ static enum cli_exit restore(struct cli *cli, const char *from, const char *clus
         code = code == CLI_OK ? take_delay(cli, &archive.options.delay_ms) : code;
         if (archive.options.cluster_id == NULL && cluster_id[0] != '\0') {
             archive.options.cluster_id = cluster_id;
-            /* No warning is needed: cli_lineage_choose() has already considered earlier
-             * clusters. */
+            /* Suppress the warning that an earlier cluster may hold the target time:
+             * cli_lineage_choose() has already considered those clusters. */
             archive.options.on_earlier_cluster = NULL;
         }
     } else {

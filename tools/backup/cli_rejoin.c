@@ -119,7 +119,7 @@ static enum cli_exit rejoin(struct cli *cli, struct replacement *replacement)
         parse_url(cli->options, &probe.node, &cli->error) == STATUS_OK ? CLI_OK : CLI_USAGE;
 
     (void)address_format_url(&probe.node, url);
-    /* An interrupted run has already validated its own URL, so finish it first. */
+    /* Finish an interrupted run first. No probe is needed: that run has already checked its URL. */
     if (code == CLI_OK && replacement->has_begun) {
         cli_warn("finishing an interrupted run first");
         code = cli_replace_finish(cli, replacement);
@@ -133,7 +133,8 @@ static enum cli_exit rejoin(struct cli *cli, struct replacement *replacement)
         code = await_ready(cli, &probe, url);
     }
     if (code == CLI_OK && probe.is_same_cluster) {
-        /* Probe again: the other node may not yet know that this one was just removed. */
+        /* The probed node reports this one as a member, but may not yet know that it was just
+         * removed. Wait, and probe again. */
         clock_sleep_ms(RECHECK_MS);
         code = await_ready(cli, &probe, url);
     }

@@ -57,7 +57,8 @@ enum cli_exit cli_replace_run(struct cli *cli, enum replacement_kind kind,
     enum status status;
     enum cli_exit code;
 
-    /* Other commands accept a data directory in -e. This one would silently use the default. */
+    /* Reject -e without --data-dir. Other commands accept a data directory in -e, but this one
+     * would ignore it and use the default directory. */
     if (given == NULL && cli->options->endpoint_texts.count > 0) {
         return cli_fail(cli, CLI_USAGE, "specify the data directory with --data-dir, not with -e");
     }
@@ -152,8 +153,8 @@ static enum cli_exit begin(struct cli *cli, struct replacement *replacement,
     return replacement_begin(replacement, note, &cli->error) == STATUS_OK ? CLI_OK : CLI_FAILURE;
 }
 
-/* After finishing an interrupted run, fill in @made from that run's note. Returns CLI_CONFLICT
- * if the current arguments select a different restore point. */
+/* After finishing an interrupted run, fill in @made from the JSON that begin() stored in that run.
+ * Returns CLI_CONFLICT if the current arguments for the restore point differ from that run's. */
 static enum cli_exit recall(struct cli *cli, const struct replacement *replacement,
                             struct offline_made *made)
 {
@@ -215,7 +216,8 @@ static void on_base(void *data, const char *base)
 static void name_other_clusters(const struct cli *cli, const char *url, const char *own)
 {
     struct other_clusters others = {.own = own, .list = BUFFER_EMPTY};
-    /* A separate context discards errors: the restore itself reports a failing repository. */
+    /* Use a separate struct cli to discard errors: the restore itself reports a failing
+     * repository. */
     struct cli apart = {.options = cli->options};
     struct repository *repository;
 
@@ -297,7 +299,8 @@ static enum cli_exit build(struct cli *cli, const struct replacement *replacemen
 }
 
 /* After a failure, delete replacement/ if the disk is nearly full, so that the old node can
- * start. Does nothing once the swap has begun. */
+ * start. Does nothing once the "unfinished" marker exists, because the next run needs the folder.
+ */
 static void free_full_disk(const char *directory)
 {
     char command[ERROR_MAX_TEXT];

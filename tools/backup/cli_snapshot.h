@@ -27,8 +27,8 @@ void snapshot_append_summary(const struct cli *cli, const char *name,
                              const struct snapshot_contents *contents, const char *what,
                              struct buffer *out);
 
-/* Verifies a sequentially received snapshot piece by piece, and writes each verified piece to
- * @fd. */
+/* Verifies a snapshot while it is received. Each piece (the header, a block or the trailer; see
+ * image.h) is written to @fd once it has been verified. */
 struct snapshot_stream {
     struct snapshot_contents *contents;
     const char *name; /* File name for error messages. */

@@ -1,7 +1,7 @@
 /* holdfast snapshot save: writes the cluster's entire state to a file or a stream.
  *
- * A file is verified when complete, and only then renamed into place. A stream receives each piece
- * as soon as that piece has been verified. */
+ * A file is verified when complete, and only then renamed into place. A stream, such as a pipe,
+ * cannot be read back, so each block of the snapshot is verified before it is written. */
 #include <fcntl.h>
 #include <unistd.h>
 

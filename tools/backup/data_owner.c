@@ -9,10 +9,12 @@
 
 #include "base/os/files.h"
 
-#define MAX_DEPTH 16 /* An archive inside a data directory is six levels deep. */
+/* Limit on the recursion. An archive inside a data directory is only six levels deep. */
+#define MAX_DEPTH 16
 
-/* The owner may modify the tree concurrently. So names are resolved relative to open
- * directories, and files with several hard links remain root's. */
+/* The directory's owner may modify the tree during the walk. To avoid chowning a file outside it,
+ * names are resolved relative to open directories, and files with several hard links are skipped.
+ */
 static int give_all(int fd, const struct stat *owner, unsigned depth);
 
 static int give(int parent, const char *name, const struct stat *owner, unsigned depth)

@@ -65,8 +65,8 @@ struct search {
     char *directory;
 };
 
-/* Runs in a child process, which adopts the service's environment and working directory, because
- * the settings can use its variables and relative paths. */
+/* Read the data directory from the service's settings, which can use its environment variables and
+ * relative paths. Runs in a child process, which adopts that environment and working directory. */
 static enum status find_as_service(void *data, struct error *error)
 {
     const struct search *search = data;
