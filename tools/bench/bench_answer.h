@@ -13,8 +13,8 @@ struct slice bench_answer_after(struct slice answer, const char *name);
 /* The number that follows @name; 0 if there is none. */
 uint64_t bench_answer_number(struct slice answer, const char *name);
 
-/* Copy the string that follows @name, which must end with the opening quote, to @id. Returns
- * false if the string is missing or too long. */
+/* Copy the JSON string that follows @name to @id. @name must include the string's opening quote.
+ * Returns false if the string is missing or too long. */
 bool bench_answer_id(struct slice answer, const char *name, char id[LIMIT_ID_BYTES + 1]);
 
 #endif

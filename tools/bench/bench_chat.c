@@ -18,7 +18,7 @@
 #define TEXT_BYTES   (4U << 20)
 #define WORD_BITS    14 /* The vocabulary has 2^14 words. */
 #define WORD_BYTES   12
-#define COMMON_WORDS 32 /* The most frequent words, which are kept short. */
+#define COMMON_WORDS 32 /* Number of most frequent words, which are kept short. */
 
 #define AGENT "bench-chat"
 
@@ -178,7 +178,8 @@ void bench_chat_stats(struct bench_chat *chat, struct buffer *out)
     end_request(chat, 0, out);
 }
 
-/* If-None-Match makes retries safe. An idempotency key would store the large response for a day. */
+/* The request is safe to retry because If-None-Match skips existing sessions. It has no
+ * idempotency key, which would make the cluster store the large response for a day. */
 void bench_chat_fill(struct bench_chat *chat, uint64_t first_session, uint64_t n_sessions,
                      struct buffer *out)
 {

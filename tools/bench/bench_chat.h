@@ -31,7 +31,7 @@ struct bench_chat_task {
 /* @options is borrowed. Runs with different values of @seed use different idempotency keys. */
 void bench_chat_init(struct bench_chat *chat, const struct bench_options *options, uint64_t seed);
 
-/* The text from which messages are cut: invented words that compress as well as English.
+/* The text from which messages are taken: invented words that compress about as well as English.
  * Identical in every run. */
 struct slice bench_chat_text(const struct bench_chat *chat);
 

@@ -50,7 +50,7 @@ static void on_closed(uv_handle_t *handle)
 
 static void on_timer_closed(uv_handle_t *handle)
 {
-    (void)handle; /* All memory is released after the loop. */
+    (void)handle; /* Nothing to do: all memory is freed after the loop has ended. */
 }
 
 static void break_off(struct bench_connection *connection, enum bench_breach breach)
@@ -145,7 +145,9 @@ static bool open_sealed(struct bench_connection *connection, struct slice receiv
     status = tls_take(connection->tls, received, &all->plain, &all->wire, &error);
     buf = uv_buf_init((char *)all->wire.data, (unsigned)all->wire.size);
     if (buf.len > 0 && uv_try_write((uv_stream_t *)&connection->tcp, &buf, 1) != (int)buf.len) {
-        status = STATUS_IO; /* No room even for a few bytes: the server is not reading. */
+        /* The socket cannot take even a few bytes of TLS output, so treat the connection as
+         * broken. */
+        status = STATUS_IO;
     } else if (status == STATUS_PERMISSION) {
         (void)snprintf(all->why, sizeof all->why, "%s", error.text); /* Cannot be truncated. */
     }

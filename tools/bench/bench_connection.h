@@ -17,8 +17,8 @@
 #include "tools/client/endpoint.h"
 
 #define BENCH_READ_BYTES (64u << 10)
-/* TLS handshakes started per loop iteration. Each takes milliseconds of CPU time, and a node
- * drops an unfinished handshake after 10 s, too soon for a busy machine to finish hundreds. */
+/* Most TLS handshakes to start per loop iteration. Each takes milliseconds of CPU time. If hundreds
+ * started at once, a busy machine could not finish them in the 10 s that a node allows for each. */
 #define BENCH_HANDSHAKES_PER_TURN 8u
 
 struct bench_connection;
@@ -36,15 +36,16 @@ struct bench_connections {
     /* Called when the connection may be ready for more requests: after connecting, receiving
      * responses, completing a pending write, or ending a pause. */
     void (*on_ready)(struct bench_connection *connection);
-    /* Called for each response; must return false if no request was pending. @body is valid
-     * until the next response. */
+    /* Called for each response; must return false if no request was pending. @body is valid only
+     * during the call. */
     bool (*on_answer)(struct bench_connection *connection, unsigned status, struct slice body);
     /* Called when the connection fails. Pending requests will never be answered. */
     void (*on_broken)(struct bench_connection *connection, enum bench_breach breach);
     char why[ERROR_MAX_TEXT]; /* The last TLS handshake error; "" if there was none. */
     /* Private. */
     struct tls_trust *trust; /* NULL if no endpoint uses TLS. */
-    /* Connections waiting to start their TLS handshake. The first one's timer drains the queue. */
+    /* Connections waiting to start their TLS handshake. The timer of the first one starts the
+     * next BENCH_HANDSHAKES_PER_TURN handshakes. */
     struct queue waiting;
     struct buffer plain;
     struct buffer wire;

@@ -1,12 +1,12 @@
-/* Workers and producers, each with its own connection.
+/* The workers and producers of the tasks workload (bench_tasks.h). Each has its own connection.
  *
  * A worker registers with a PUT and then polls repeatedly; each poll also completes the task that
  * the previous one returned. A producer POSTs one task at a time: whenever fewer tasks are waiting
- * than there are workers or, in an open loop, when the next task is due.
+ * than there are workers or, with --rate (an open loop), when the next task is due.
  *
  * A task's payload starts with its send time, from which the worker computes the latency. A
- * rejected or unanswered request counts as an error, and the next one is sent after a short delay.
- * A worker then repeats the same request, which is idempotent. */
+ * rejected or unanswered request counts as an error. After a short delay, a worker repeats that
+ * request, which is idempotent, and a producer continues with a new task. */
 #include "tools/bench/bench_tasks.h"
 
 #include <inttypes.h>
@@ -31,8 +31,10 @@ struct actor {
     struct bench_connection wire;
     bool is_worker;
     bool is_asked;
-    uint64_t number;     /* Workers and producers are numbered separately. */
-    struct buffer begin; /* Request heads: @begin registers; @go_on polls or creates a task. */
+    uint64_t number; /* Workers and producers are numbered separately. */
+    /* Prebuilt request lines and headers. @begin registers a worker. @go_on is a worker's poll,
+     * or a producer's request to create a task. */
+    struct buffer begin;
     struct buffer go_on;
     /* Workers only. */
     uint64_t epoch;                   /* 0 until the worker has registered. */
@@ -141,8 +143,8 @@ static uint64_t due_ns(const struct run *run)
     return run->begin_ns + (uint64_t)(after_s * 1e9);
 }
 
-/* Claim the next task if one may be created now. Returns the time from which its latency counts
- * (its due time in an open loop), or 0 if the producer must wait. */
+/* Decide whether a producer may create a task now. Returns 0 if it must wait. Otherwise returns the
+ * time from which the task's latency counts: @now_ns or, with --rate, the task's due time. */
 static uint64_t take_turn(struct run *run, uint64_t now_ns)
 {
     uint64_t since_ns = now_ns;
@@ -243,7 +245,7 @@ static void note_failure(struct actor *actor)
     actor->is_asked = false;
     run->result->errors += is_measured(run, uv_hrtime()) ? 1 : 0;
     if (!actor->is_worker) {
-        /* Assume that the task was not created. If it was, one more task waits than is counted. */
+        /* Assume that the task was not created. If it was, n_waiting is now one too low. */
         run->n_waiting -= run->n_waiting > 0 ? 1 : 0;
     }
 }

@@ -12,9 +12,10 @@
 /* Results of the measurement period, excluding the warm-up. */
 struct bench_tasks_result {
     uint64_t completed;
-    struct histogram taken_ns; /* From sending a task (or its due time) until a worker gets it. */
-    struct histogram made_ns;  /* Latency of the request that creates a task. */
-    uint64_t errors;           /* Requests that were rejected or got no response. */
+    /* Time from sending a task (with --rate, from its due time) until a worker receives it. */
+    struct histogram taken_ns;
+    struct histogram made_ns; /* Latency of the request that creates a task. */
+    uint64_t errors;          /* Requests that were rejected or got no response. */
 };
 
 /* Run the workload. Returns STATUS_INVALID if an endpoint cannot be resolved, and STATUS_TIMEOUT

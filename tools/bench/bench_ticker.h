@@ -1,4 +1,4 @@
-/* A timer that schedules the requests of an open loop more precisely than libuv's timers. */
+/* A timer that is more precise than libuv's, for sending requests at a fixed rate (--rate). */
 #ifndef HOLDFAST_TOOLS_BENCH_TICKER_H
 #define HOLDFAST_TOOLS_BENCH_TICKER_H
 

@@ -1,10 +1,10 @@
-/* A run has phases, and each begins when all clients have finished the one before:
+/* The chat workload (bench_turns.h). A phase begins when all clients finish the previous one:
  *
  *   COUNTING  one client reads the statistics of the namespace
  *   FILLING   with --fill, all clients store sessions until there are enough
- *   TURNING   each client registers as a worker and repeats ASK, POLL, READ, ANSWER. When time is
- *             up, the client finishes its turn, so every question gets an answer
- *   CHECKING  one client reads the statistics again
+ *   TURNING   each client registers as a worker and repeats chat turns: ASK, POLL, READ, ANSWER.
+ *             When time is up, it finishes its current turn, so every question gets an answer
+ *   CHECKING  one client reads the statistics again, and checks the counts of events and tasks
  *
  * A request whose connection breaks, or that gets 429, 503 or 504, is retried unchanged. Any
  * other error response ends the run. */
@@ -41,7 +41,7 @@ struct client {
     uint64_t first_ns;   /* Time of the first attempt. */
     uint64_t last_ns;    /* Time of the latest attempt. */
     char setback[64];    /* Reason for the latest retry; "" if there was none. */
-    bool is_early;       /* Waiting in run->early until its turn is due. */
+    bool is_early;       /* The client is in run->early. */
     struct link link;
     uint64_t epoch; /* Epoch of the client's worker instance. */
     uint64_t began_ns;
@@ -61,7 +61,8 @@ struct run {
     uv_loop_t loop;
     uv_timer_t watchdog;
     struct bench_ticker ticker;
-    struct queue early;   /* Clients waiting for their turn, ordered by due time. */
+    /* With --rate, the clients whose next chat turn is not due yet, ordered by due time. */
+    struct queue early;
     uint64_t n_scheduled; /* Turns scheduled so far; only with --rate. */
     struct sockaddr_storage addresses[ENDPOINTS_MAX];
     struct bench_connections wires;
@@ -103,8 +104,8 @@ static void on_ready(struct bench_connection *wire)
     }
     if (!client->was_connected) {
         client->was_connected = true;
-        /* A first connection counts as progress, because hundreds of TLS handshakes take a
-         * while. */
+        /* Reset the stall timeout on each client's first connection, because hundreds of TLS
+         * handshakes can take a long time. */
         client->run->progress_ns = uv_hrtime();
     }
     if (client->step == IDLE || client->is_sent || client->is_early) {
@@ -332,8 +333,8 @@ static enum status take_task(struct client *client, struct slice answer)
     return STATUS_OK;
 }
 
-/* A history page must contain a question, or be full of answers. The latter happens when many
- * questions were queued in one session. */
+/* True if the page of session events contains a question, or is full of answers. The latter happens
+ * when many questions were queued in one session. */
 static bool is_valid_history(struct slice page)
 {
     if (bench_answer_after(page, "\"type\":\"question\"").size > 0) {
@@ -365,7 +366,8 @@ static enum status take_answer(struct client *client, struct slice answer, uint6
 {
     struct run *run = client->run;
 
-    if (client->step != POLL) { /* Polls are not progress: they succeed even without tasks. */
+    /* Reset the stall timeout, except for polls, which succeed even if no task arrives. */
+    if (client->step != POLL) {
         run->progress_ns = now_ns;
     }
     switch (client->step) {
@@ -425,7 +427,7 @@ static bool on_answer(struct bench_connection *wire, unsigned http_status, struc
     } else if (run->n_busy == 0) {
         begin_phase(run, next_phase(run), now_ns);
         for (uint64_t i = 0; i < run->options->connections; i++) {
-            /* The current client sends later, after its HTTP parser has returned. */
+            /* Skip @client: its connection calls on_ready() once the HTTP parser has returned. */
             if (i != client->number) {
                 on_ready(&run->clients[i].wire);
             }
@@ -489,8 +491,9 @@ static void keep_oldest(const struct client *oldest[BENCH_TURNS_LISTED + 1], uin
     oldest[place] = client;
 }
 
-/* Report the clients of @node that are at @step. Grouping prevents one stuck client from being
- * hidden among hundreds that wait for it. */
+/* Add the clients of @node that are at @step to the stall report, listing the longest waiting ones.
+ * Each such group is listed separately, so that one stuck client is not hidden among hundreds of
+ * others that wait for it. */
 static void describe_group(const struct run *run, size_t node, enum step step, uint64_t now_ns)
 {
     const struct endpoints *endpoints = &run->options->endpoints;
@@ -563,7 +566,8 @@ static void start(struct run *run)
     run->ticker.owner = run;
     bench_ticker_init(&run->ticker, &run->loop);
     run->clients = memory_new_zeroed(options->connections, sizeof *run->clients);
-    /* Client 0 sends the run's first request, so connect it last. */
+    /* Connect client 0 last. It sends the request that starts the run, which gives the other
+     * clients time to connect. */
     for (uint64_t i = options->connections; i-- > 0;) {
         size_t node = i % options->endpoints.count;
 

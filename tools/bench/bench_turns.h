@@ -18,7 +18,7 @@ struct bench_turns_result {
     uint64_t turns;              /* All turns, including the warm-up. */
     uint64_t completed;          /* Turns that ended in the measurement period. */
     struct histogram latency_ns; /* Latency of the turns that began in the measurement period. */
-    uint64_t repeated;           /* Number of retried requests. */
+    uint64_t repeated;           /* Number of retries. */
     /* After a stall, a report of what the clients were waiting for. The caller closes it. */
     struct buffer stall;
 };
