@@ -3,7 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define TTL_QUERY    "?ttl_ms=600000" /* Items expire if the command is killed. */
+/* Gives the test items a TTL, so that they expire if the command is killed before its cleanup. */
+#define TTL_QUERY    "?ttl_ms=600000"
 #define STREAM_BYTES (64U << 10)
 
 static enum cli_exit fail_for_header(struct check *check, const char *name, const char *harm)
@@ -79,7 +80,8 @@ enum cli_exit check_retry(struct check *check)
         json_t *row;
         enum cli_exit code;
 
-        request.is_idempotent = true; /* Stops the client from generating its own key. */
+        /* Keep the client from generating its own Idempotency-Key header. */
+        request.is_idempotent = true;
         request.field = (struct name_value){"Idempotency-Key", check->name};
         code = cli_send_for_json(&check->cli, &request, &row, NULL);
         if (code != CLI_OK) {

@@ -1,5 +1,6 @@
-/* The steps of holdfast check that detect a proxy altering requests. They run after the session
- * of check_steps.h was created. A failure message names the lost header or the path rewrite. */
+/* The steps of holdfast check that detect a proxy altering requests. They need the session that
+ * the earlier steps in check_steps.c create. A failure names the lost header or the path rewrite.
+ */
 #ifndef HOLDFAST_TOOLS_CHECK_PROXY_H
 #define HOLDFAST_TOOLS_CHECK_PROXY_H
 

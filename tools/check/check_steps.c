@@ -7,7 +7,8 @@
 #include "base/os/clock.h"
 #include "tools/check/check_proxy.h"
 
-#define SESSION_TTL_MS 600000u /* The session expires if the command is killed. */
+/* TTL of the test session, so that it expires if the command is killed before its cleanup. */
+#define SESSION_TTL_MS 600000u
 #define POLL_WAIT_MS   2000u
 #define AGAIN_MS       20u
 #define STREAM_BYTES   (64u << 10) /* Limit on bytes read; two events need far less. */
@@ -70,7 +71,7 @@ static enum cli_exit step_write(struct check *check)
 {
     const enum cli_exit code = append(check, "first");
 
-    /* If the outcome is unknown, skip cleanup: the session expires through its TTL. */
+    /* After a failure, skip the cleanup. If the session was created anyway, its TTL removes it. */
     check->has_session = code == CLI_OK;
     return code;
 }
@@ -111,8 +112,8 @@ bool check_has_event(const struct buffer *text, const char *type)
     return memmem(text->data, text->size, member, (size_t)size) != NULL;
 }
 
-/* Append the second event once the first has arrived, so that it must be delivered live on the
- * open stream. Returns STATUS_END when it has arrived or the append has failed. */
+/* Collect the stream's bytes. Once the first event has arrived, append a second one, to test live
+ * delivery. Returns STATUS_END when the second event has arrived or appending it has failed. */
 static enum status take_bytes(void *data, const struct exchange_answer *answer, struct slice bytes,
                               struct error *error)
 {

@@ -1,7 +1,7 @@
 /* The steps that holdfast check runs through one endpoint. Each tries a typical operation.
  *
- * The steps use one session, agent, instance and task, and some items, all under one fresh name.
- * Each step depends on the earlier ones. Blocking; not thread-safe. */
+ * The steps create a session, an agent, a task and some items, all named after check->name, and an
+ * instance of that agent. They must run in order. Blocking; not thread-safe. */
 #ifndef HOLDFAST_TOOLS_CHECK_STEPS_H
 #define HOLDFAST_TOOLS_CHECK_STEPS_H
 

@@ -11,7 +11,7 @@ struct report {
     int url_width;
     json_t *steps;
     size_t n_failed;             /* Number of endpoints that failed. */
-    enum cli_exit code;          /* Exit status of the first failure; see cli->error. */
+    enum cli_exit code;          /* Exit status of the first failure; cli->error has its message. */
     const struct address *first; /* The first endpoint that passed, or NULL. */
     size_t n_same;               /* Endpoints known to be in the same cluster as @first. */
     struct buffer others;        /* URLs of endpoints known to be in another cluster. */
@@ -85,9 +85,9 @@ static enum cli_exit read_through(const struct check *check, const struct addres
     return code;
 }
 
-/* Test whether @address is in the same cluster as report->first, by reading the session of
- * @check through the latter. Unlike comparing cluster ids, this needs no extra right and detects
- * clones. */
+/* Test whether @address is in the same cluster as report->first: the session that @check wrote
+ * through @address must be readable through report->first. Unlike comparing cluster ids, this
+ * needs no extra access right, and distinguishes a cluster from its clone. */
 static void compare_cluster(struct report *report, const struct check *check,
                             const struct address *address)
 {
