@@ -45,7 +45,8 @@ static enum status take(void *data, struct slice bytes, struct error *error)
     return save->take(save->data, bytes, error);
 }
 
-/* Add max_age_ms to the query. Returns the previous path, which the caller frees. */
+/* Add max_age_ms to the query of @request. Returns a copy of the path without it; the caller
+ * frees the copy. */
 static char *add_max_age(struct client_request *request, uint64_t ms)
 {
     struct buffer before = BUFFER_EMPTY;

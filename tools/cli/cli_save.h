@@ -1,4 +1,5 @@
-/* Downloads a snapshot or an export from a node into a file. Not thread-safe. */
+/* Saves a snapshot or an export to a file, usually by downloading it from a node. Not
+ * thread-safe. */
 #ifndef HOLDFAST_TOOLS_CLI_SAVE_H
 #define HOLDFAST_TOOLS_CLI_SAVE_H
 
@@ -8,7 +9,8 @@
 struct cli_save {
     const char *name; /* File name as given by the user. */
     const char *noun; /* Kind of file for messages, such as "snapshot". */
-    /* Called only if the file is a stream: validate the next bytes and write them to file.fd. */
+    /* Validate the next bytes and write them to file.fd. Called only if the output is a stream,
+     * such as a pipe. */
     enum status (*take)(void *data, struct slice bytes, struct error *error);
     /* Verify the complete output: the bytes passed to take(), or the file on disk. */
     enum status (*verify)(void *data, struct error *error);
