@@ -9,8 +9,10 @@
 #include "base/core/memory.h"
 #include "tools/client/cli_text.h"
 
-#define GAP         2
-#define MIN_FIRST   8  /* With less room for the first column, rows span several lines. */
+#define GAP 2
+/* If the other columns leave less than this width for the first one, each row spans several
+ * lines. */
+#define MIN_FIRST   8
 #define MIN_TEXT    10 /* Width reserved for a final free-text column. */
 #define INDENTATION 4  /* Indentation of a row's continuation lines. */
 #define ELLIPSIS    "\xe2\x80\xa6"
@@ -90,7 +92,8 @@ static bool is_empty(const char *text)
     return text[0] == '\0' || strcmp(text, "-") == 0;
 }
 
-/* Empty columns are hidden, unless they come first or the table has only a heading. */
+/* False if all cells of @column are empty. The first column is always shown, and so are all
+ * columns of a table that has only a heading. */
 static bool is_shown(const struct table *table, size_t column)
 {
     bool has_value = column == 0 || n_rows(table) == 1;

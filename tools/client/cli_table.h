@@ -1,8 +1,8 @@
 /* Formats human-readable tables to fit the terminal width.
  *
  * Columns that are empty in all rows are omitted. A long name in the first column gets its own
- * line; if the other columns are too wide, each row spans several lines. Values are never
- * truncated, except in a final free-text column on a terminal. No I/O; usable from any thread. */
+ * line; if the other columns are too wide, each row spans several lines. Printing truncates no
+ * cell, except in a final free-text column on a terminal. No I/O; usable from any thread. */
 #ifndef HOLDFAST_TOOLS_CLI_TABLE_H
 #define HOLDFAST_TOOLS_CLI_TABLE_H
 

@@ -7,8 +7,9 @@
 #include "base/core/check.h"
 #include "base/os/clock.h"
 
-/* One event can send two signals: a closed terminal sends SIGHUP through both the shell and the
- * kernel, and timeout(1) signals both its child and the process group. */
+/* Further signals within this time of the first one are ignored, because one event can send two:
+ * a closed terminal sends SIGHUP through both the shell and the kernel, and timeout(1) signals both
+ * its child and the process group. */
 #define SAME_EVENT_MS 1000u
 
 /* From this time on, another signal kills the process. 0 until the first signal arrives. */

@@ -12,7 +12,7 @@
 /* True if @endpoint names a data directory rather than a network address. */
 bool node_socket_is_meant(const char *endpoint);
 
-/* Store the path of the socket in @directory in @path. Returns STATUS_INVALID, with advice in
+/* Set @path to the socket of the data directory @directory. Returns STATUS_INVALID, with advice in
  * @error, if the path is too long, the socket is missing, or this user cannot open it. */
 MUST_USE enum status node_socket_find(const char *directory, char path[NODE_SOCKET_BYTES],
                                       struct error *error);

@@ -19,8 +19,8 @@
 
 /* --- Path resolution --- */
 
-/* The file descriptor that @path names, or -1. Such a path must not be reopened: that would
- * write from offset 0 of a file that the shell opened for appending. */
+/* The file descriptor that @path names, as "-" and /dev/fd/3 do, or -1. The caller duplicates it:
+ * reopening the path would write from offset 0 of a file that the shell opened for appending. */
 static int named_descriptor(const char *path)
 {
     static const char *const directories[] = {"/dev/fd/", "/proc/self/fd/"};
@@ -197,7 +197,8 @@ enum status output_file_finish(struct output_file *file, struct error *error)
 void output_file_close(struct output_file *file)
 {
     if (file->partial != NULL) {
-        (void)unlink(file->partial); /* On failure, the next command reuses the file. */
+        /* If this fails, the next command that writes the same path reuses the partial file. */
+        (void)unlink(file->partial);
     }
     (void)close(file->fd); /* The data was either synced or is being discarded. */
     free(file->path);

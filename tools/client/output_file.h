@@ -29,7 +29,8 @@ MUST_USE enum status output_file_open(const char *path, struct output_file *file
 /* Call after the last write: sync the file and rename it to its final path. */
 MUST_USE enum status output_file_finish(struct output_file *file, struct error *error);
 
-/* If output_file_finish() was not called, an existing regular file is left unchanged. */
+/* Close @file. Unless output_file_finish() has renamed PATH.partial, it is deleted, and PATH is
+ * left unchanged. */
 void output_file_close(struct output_file *file);
 
 #endif
