@@ -14,7 +14,8 @@ json_t *cli_access_rights(const struct cli *cli);
  * rights may be granted before their namespace is created. */
 void cli_access_check_namespaces(struct cli *cli);
 
-/* Print @document with -o json, otherwise only @verb and the name. Releases @document. */
+/* With -o json, print @document. Otherwise print @verb and the resource's name, such as "created
+ * web". Releases @document. */
 void cli_access_print(struct cli *cli, const char *verb, json_t *document);
 
 /* Add the string array @name of @row as one cell, joined by spaces. */

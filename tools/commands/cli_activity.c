@@ -46,7 +46,8 @@ static enum cli_exit show(struct cli *cli, struct client_request *request,
 
 /* --- Rates --- */
 
-/* Add a cell with the histogram bound below which @percent of the response times in @step fall. */
+/* Add a cell with the @percent percentile of the response times in the interval @step, as the
+ * bound of its histogram bucket, such as "<5ms". */
 static void add_percentile(struct table *table, const json_t *bounds, const json_t *step,
                            double percent)
 {
@@ -193,7 +194,8 @@ static void add_refusal(struct table *table, const json_t *item)
     cli_add_cell(table, item, "detail");
 }
 
-/* Print the newest @items as a table. The headings @names start with TIME, TOKEN and NAMESPACE. */
+/* Print the newest @items as a table. This fills the first three columns of @names (TIME, TOKEN
+ * and NAMESPACE); @add fills the others. */
 static void print_items(struct cli *cli, const json_t *items, const char *const *names,
                         void (*add)(struct table *table, const json_t *item))
 {
@@ -231,8 +233,8 @@ static void print_slow(struct cli *cli, const json_t *answer)
     print_items(cli, json_object_get(answer, "items"), names, add_slow);
 }
 
-/* Rejected requests get their own table, so that they cannot crowd deletions out of the listed
- * rows. */
+/* Print the audit log as two tables: changes, and rejected requests. In a single table of limited
+ * length, many rejections could push out the deletions. */
 static void print_audit(struct cli *cli, const json_t *answer)
 {
     static const char *const change_names[] = {"TIME",   "TOKEN",  "NAMESPACE",

@@ -1,9 +1,9 @@
 /* holdfast session events --follow and holdfast watch: print events or changes as they arrive.
  *
- * The command requests a stream from one node and parses its frames as they arrive. If the stream
- * ends, breaks or is silent for SILENT_MS, the next node resumes it after the last frame printed.
+ * The command requests a Server-Sent Events stream from one node. If the stream ends, breaks or is
+ * silent for SILENT_MS, the command resumes it on the next node, after the last frame received.
  *
- * The command ends when an explicit --timeout expires, or when a node responds with 4xx. */
+ * It ends when an explicit --timeout expires, a node responds with 4xx, or printing fails. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -19,8 +19,10 @@
 #include "tools/commands/cli_follow.h"
 
 #define CONNECT_MS 2000
-#define SILENT_MS  40000u /* A healthy node sends at least a keepalive every 15 s. */
-#define RETURN_MS  200u
+/* Try the next node after this long without data. A healthy node sends at least a keepalive
+ * every 15 s. */
+#define SILENT_MS 40000u
+#define RETURN_MS 200u
 
 struct follower {
     struct cli *cli;
@@ -109,7 +111,8 @@ static void print_news(struct follower *follower, struct slice data)
     json_decref(news);
 }
 
-/* Find the line of @frame that starts with @name, and store its rest in @value. False if none. */
+/* Find the line of @frame that starts with @name, and store the rest of it in @value. Returns
+ * false if there is no such line. */
 static bool find_field(struct slice frame, const char *name, struct slice *value)
 {
     size_t size = strlen(name);
@@ -135,7 +138,7 @@ static void take_frame(struct follower *follower, struct slice frame)
     char number[24];
 
     if (!find_field(frame, "data: ", &data)) {
-        return; /* An SSE comment or a "retry:" field. */
+        return; /* Ignore a frame without data: an SSE comment or a "retry:" field. */
     }
     if (find_field(frame, "id: ", &id) && id.size < sizeof number) {
         memcpy(number, id.data, id.size);
@@ -157,7 +160,8 @@ static enum status take_bytes(void *data, const struct exchange_answer *answer, 
                               struct error *error)
 {
     struct follower *follower = data;
-    /* Earlier bytes contain no frame separator ("\n\n"), but their last byte may start one. */
+    /* Resume the search for a frame separator ("\n\n") at the last buffered byte. The buffer
+     * contains no whole separator, but that byte may start one. */
     size_t searched = follower->frames.size > 0 ? follower->frames.size - 1 : 0;
     struct slice rest;
     const uint8_t *end;

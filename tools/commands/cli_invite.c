@@ -18,7 +18,8 @@
 #define PEER_PORT 7081 /* Default port of holdfastd --peer-address. */
 #define VALID_S   3600
 #define ASK_MS    5000
-#define UNKNOWN   "ADDRESS" /* Placeholder for the user to replace. */
+/* Printed for an address that was not given; the user must replace it. */
+#define UNKNOWN "ADDRESS"
 
 #define SAME_ARCHIVE "Give the new node the same archive-* settings as the other nodes."
 

@@ -37,7 +37,7 @@ static json_t *make_audience(const struct cli_texts *given)
     return audience;
 }
 
-/* Add the fields given as flags and the rights given as operands. Other fields are left unset. */
+/* Add the fields given as flags, and the rights given as operands, to the issuer's @document. */
 static enum cli_exit add_fields(struct cli *cli, json_t *document)
 {
     static const struct {
@@ -88,7 +88,8 @@ static enum cli_exit add_keys(struct cli *cli, json_t *document, struct issuer_k
     return code;
 }
 
-/* If @keys were found through an OpenID configuration, check that it belongs to @entry's issuer. */
+/* If @keys were found through an OpenID configuration, check that the configuration belongs to
+ * the issuer named in @entry. */
 static enum cli_exit check_source(struct cli *cli, const struct issuer_keys *keys,
                                   const json_t *entry)
 {
@@ -99,8 +100,8 @@ static enum cli_exit check_source(struct cli *cli, const struct issuer_keys *key
                                                json_string_value(json_object_get(entry, "issuer")));
 }
 
-/* If @keys came from a URL, store it so that the nodes can refresh them. This requires
- * FEATURE_LEVEL_KEYS_URL. */
+/* If @keys came from a URL, add it to @document, so that the nodes can refresh the keys. Below
+ * FEATURE_LEVEL_KEYS_URL, the URL is omitted, with a warning on a terminal. */
 static enum cli_exit add_keys_url(struct cli *cli, json_t *document, const struct issuer_keys *keys)
 {
     unsigned level = 0;
@@ -231,8 +232,8 @@ static enum cli_exit send_change(struct cli *cli, json_t *change)
     return code;
 }
 
-/* Report that nothing changed, but only on a terminal or with -o json, because cron mails any
- * output. Releases @stored. */
+/* Report that nothing changed, but only on a terminal or with -o json: if cron runs the command to
+ * refresh the keys, it would mail that message every time. Releases @stored. */
 static void print_unchanged(struct cli *cli, json_t *stored)
 {
     if (cli->is_terminal || cli->options->as_json) {

@@ -111,7 +111,8 @@ static enum cli_exit run_namespace_get(struct cli *cli)
     if (code != CLI_OK) {
         return code;
     }
-    if (has_mode(document, "importing")) { /* No statistics exist until the import ends. */
+    /* During an import, the namespace has no statistics, so print it without them. */
+    if (has_mode(document, "importing")) {
         cli_resource_print(cli, document);
         return CLI_OK;
     }

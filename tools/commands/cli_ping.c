@@ -126,8 +126,9 @@ static enum cli_exit run_ping(struct cli *cli)
 /* The nodes to probe: the given endpoints, plus the members that their responses list. */
 struct roll {
     struct endpoints endpoints;
-    const char *names[ENDPOINTS_MAX]; /* Name as listed by an earlier node; NULL if unknown. */
-    json_t *answers[ENDPOINTS_MAX];   /* Responses; they own the strings in @names. */
+    /* Each endpoint's node name, from another node's member list; NULL if unknown. */
+    const char *names[ENDPOINTS_MAX];
+    json_t *answers[ENDPOINTS_MAX]; /* Responses; they own the strings in @names. */
     size_t n_failed;
 };
 
@@ -155,8 +156,8 @@ static void add_members(struct roll *roll, const json_t *cluster, bool is_secure
     }
 }
 
-/* True if one of the first @n responses came from the node @name, which may have several
- * addresses. */
+/* True if one of the first @n responses came from the node @name. The caller then skips the
+ * duplicate: one node can be reached under several addresses. */
 static bool was_asked(const struct roll *roll, size_t n, const char *name)
 {
     for (size_t i = 0; i < n; i++) {

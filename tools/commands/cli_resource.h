@@ -1,7 +1,7 @@
 /* Shared by the namespace, token and issuer commands.
  *
- * Each of these resources has a name and lives at /v1/KINDs/NAME, where KIND is the command's
- * group. */
+ * Each of these resources has a name. Its path is built from the command's group and that name: the
+ * group "token" uses /v1/tokens/NAME. */
 #ifndef HOLDFAST_TOOLS_CLI_RESOURCE_H
 #define HOLDFAST_TOOLS_CLI_RESOURCE_H
 

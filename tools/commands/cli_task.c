@@ -10,8 +10,10 @@
 #include "tools/cli/cli_run.h"
 #include "tools/commands/cli_catalog.h"
 
-#define MOST_WAIT_MS 2000u /* Longest long poll; the client fails over after 3 s of silence. */
-#define ANSWER_MS    500u  /* Time reserved for the round trip of a request. */
+/* Longest wait_ms of a long poll. It must stay below the 3 s of silence after which the client
+ * fails over to another node. */
+#define MOST_WAIT_MS 2000u
+#define ANSWER_MS    500u /* Time reserved for the round trip of a request. */
 
 /* --- Table output --- */
 
@@ -317,9 +319,9 @@ static void explain_retry_now(const json_t *task)
     }
 }
 
-/* POST the action @step ("/cancel" or "/retry") and print the task. The API returns the task
- * even if the action had no effect, so @explain gets the task's previous state to warn about
- * that. */
+/* POST the action @step ("/cancel" or "/retry") and print the task. The response does not show
+ * whether the action had an effect. So the task is read first, and @explain warns if its earlier
+ * state made the action ineffective. */
 static enum cli_exit take_step(struct cli *cli, const char *step,
                                void (*explain)(const json_t *task))
 {

@@ -1,5 +1,5 @@
-/* holdfast tls: manages the cluster's key file. No node is contacted: running nodes reload the
- * file by themselves. */
+/* holdfast tls: manages authority.pem, the cluster's key file. No node is contacted: running nodes
+ * reload the file by themselves. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -95,8 +95,8 @@ static enum cli_exit run_token_create(struct cli *cli)
 
 static enum cli_exit run_token_set(struct cli *cli)
 {
-    /* Use PUT for "anonymous": the entry does not exist in a cluster that has always allowed
-     * requests without a token. */
+    /* Use PUT for "anonymous", because PATCH needs an existing entry, and a cluster that has always
+     * allowed requests without a token has none. */
     bool is_anonymous = strcmp(cli->options->operands[0], ANONYMOUS) == 0;
     struct client_request request = cli_resource_request(cli, is_anonymous ? "PUT" : "PATCH");
     json_t *document = json_object();

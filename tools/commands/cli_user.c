@@ -18,7 +18,7 @@ static enum cli_exit print_erasure(struct cli *cli, json_t *erasure)
     return CLI_OK;
 }
 
-/* Prefix cli->error with the command that resumes waiting for the erasure @id. */
+/* Prefix cli->error with a hint that names the command to resume waiting for the erasure @id. */
 static enum cli_exit stop_waiting(struct cli *cli, const char *id)
 {
     (void)error_prefix(&cli->error,

@@ -7,8 +7,8 @@
 #include "api/keys/key_fetch.h"
 #include "storage/json/outline.h"
 
-/* The timeout is split among three requests: for the OpenID configuration, for the keys, and to
- * the cluster. */
+/* Each fetch gets this fraction (1/WAITS) of the remaining timeout, because up to three requests
+ * share it: for the OpenID configuration, for the keys, and to the cluster. */
 #define WAITS 3u
 
 static bool begins_with(const char *text, const char *start)

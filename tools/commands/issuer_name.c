@@ -18,7 +18,8 @@ enum cli_exit issuer_name_check(struct cli *cli, const char *name)
                     name);
 }
 
-/* True if @meant equals @named, or equals @named with the tenant placeholder filled in. */
+/* True if the expected issuer @meant equals the configuration's issuer @named. A TENANT
+ * placeholder in @named matches any path segment. */
 static bool is_instance(const char *named, const char *meant)
 {
     const char *tenant = strcasestr(named, TENANT);

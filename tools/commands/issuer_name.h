@@ -8,9 +8,9 @@
 /* Returns CLI_USAGE if @name is a multi-tenant template, which never matches a token's "iss". */
 enum cli_exit issuer_name_check(struct cli *cli, const char *name);
 
-/* Check the issuer @named in the configuration that was read from @from, a URL or a file. @named
- * must match @meant or, if @meant is NULL and @from is a URL, must be the issuer that publishes at
- * that URL. Returns CLI_FAILURE otherwise. */
+/* Check @named, the issuer in the configuration that was read from @from (a URL or a file). It must
+ * match @meant, the issuer that the user expects. If @meant is NULL and @from is a URL, @named must
+ * be the issuer that publishes at that URL. Returns CLI_FAILURE otherwise. */
 enum cli_exit issuer_name_compare(struct cli *cli, const char *named, const char *from,
                                   const char *meant);
 
