@@ -1,7 +1,7 @@
 /* holdfast namespace export: writes one namespace to a file or a stream, and verifies the checksum
- * in the export's end line.
+ * in the export's last line.
  *
- * Record lines are not parsed, so that exporting from a newer node works. */
+ * Only the first and last lines are parsed, so that this also works with a newer node's records. */
 #include <inttypes.h>
 
 #include "base/os/files.h"

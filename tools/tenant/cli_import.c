@@ -16,9 +16,9 @@ static enum cli_exit check_target(struct importer *importer, struct import_targe
                      &importer->mode);
 }
 
-/* Called when an export of the namespace @ns is imported under another name. Fails if the file
- * may hold data of users since erased from @ns, and warns that its tasks and schedules run
- * twice. */
+/* Called when an export of the namespace @ns is imported under another name. Fails if the file may
+ * hold data of users who have since been erased from @ns. Without --paused, warns that the file's
+ * tasks and schedules will run in both namespaces. */
 static enum cli_exit check_copy(const struct importer *importer, const struct export_file *file,
                                 const char *ns)
 {
@@ -71,7 +71,8 @@ static enum cli_exit import_file(struct cli *cli, struct export_file *file)
     }
     status = export_file_check(file, cli_given(cli->options, CLI_EDITED), &cli->error);
     code = status == STATUS_OK ? check_source(&importer, file) : cli_archive_exit(status);
-    /* Check the target again, because validating a large file takes a long time. */
+    /* Check the target namespace again: it may have changed while a large file was being
+     * validated. */
     if (code == CLI_OK) {
         code = check_target(&importer, &replaced);
     }

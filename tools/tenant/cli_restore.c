@@ -17,7 +17,8 @@ static bool is_partial(const struct cli_options *options)
     return cli_given(options, CLI_SESSION) || cli_given(options, CLI_ITEMS);
 }
 
-/* Flush cli->out now, because later output bypasses that buffer and the command may still fail. */
+/* Write cli->out to standard output now, not when the command ends. It then precedes later errors,
+ * and the lines that are printed without that buffer. */
 static enum cli_exit flush_output(struct cli *cli)
 {
     const enum status status =

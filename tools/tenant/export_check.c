@@ -87,7 +87,8 @@ static enum status refuse_twice(const struct export_check *check, struct error *
                   tags[0] >> KIND_BITS);
 }
 
-/* Append the key that must be unique among all records. Returns false if @record has none. */
+/* Append a key that identifies @record, for detecting duplicates. Returns false if @record has
+ * no such key, like an event without an id. */
 static bool append_name(const struct import_record *record, struct buffer *name)
 {
     /* Deleted sessions share the key space of sessions: an id cannot be both live and deleted. */
@@ -118,7 +119,8 @@ static bool append_name(const struct import_record *record, struct buffer *name)
         return true;
     case IMPORT_STEP:
         buffer_append_slice(name, record->step.task_id);
-        /* The kind doubles as a separator: no id contains such a byte. */
+        /* The kind's byte also separates the task id from the name, because no id contains such
+         * a byte. */
         buffer_append_byte(name, (uint8_t)record->step.row.kind);
         buffer_append_slice(name, record->step.row.name);
         return true;

@@ -15,8 +15,10 @@ struct export_check {
     struct name_set names;
     /* Results. */
     bool is_edited;
-    unsigned level;           /* The feature level that the file's records require. */
-    uint64_t stray_step_line; /* Line of the first step that is not under its task; 0 if none. */
+    unsigned level; /* The feature level that the file's records require. */
+    /* Line of the first step whose task is not the most recent task in the file; 0 if there is
+     * none. */
+    uint64_t stray_step_line;
     uint64_t counts[IMPORT_KINDS];
     struct user_set users;
     /* Private. */
@@ -38,8 +40,8 @@ MUST_USE enum status export_check_parse(struct export_parser *parser,
                                         const struct export_text *text, struct export_line *line,
                                         struct error *error);
 
-/* Check the next line. Call this from the callback of @lines. Can also fail with the errors of
- * work_file.h. */
+/* Check the next line. Call this from the callback of @lines. Can also fail if a temporary file
+ * cannot be created or written (work_file.h). */
 MUST_USE enum status export_check_line(struct export_check *check, const struct export_lines *lines,
                                        uint64_t number, const struct export_line *line,
                                        struct error *error);

@@ -1,5 +1,5 @@
 /* An export file that is read in several passes: first to validate it, then for its records.
- * Error messages begin with the file name. Not thread-safe. */
+ * Errors in its contents are prefixed with the file name. Not thread-safe. */
 #ifndef HOLDFAST_TOOLS_EXPORT_FILE_H
 #define HOLDFAST_TOOLS_EXPORT_FILE_H
 

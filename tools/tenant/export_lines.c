@@ -35,8 +35,8 @@ struct export_lines {
 
 /* --- Lines --- */
 
-/* If @start has the signature of a known other format, return a description with advice. Returns
- * NULL if the file may be an export. */
+/* If @start has the signature of another known format, such as gzip, return a message with advice.
+ * Returns NULL if the file may be an export. */
 static const char *foreign_content(struct slice start)
 {
     static const struct {
@@ -160,8 +160,8 @@ static enum status take(struct export_lines *lines, struct slice bytes, struct e
     return lines->zstd != NULL ? decompress(lines, bytes, error) : split(lines, bytes, error);
 }
 
-/* True if @head starts a zstd frame or a skippable frame, with which pzstd begins its files (RFC
- * 8878, section 3.1). */
+/* True if @head starts a zstd frame, or a skippable frame (RFC 8878, section 3.1). Files written by
+ * pzstd begin with the latter. */
 static bool is_zstd(struct slice head)
 {
     return head.size >= SIGNATURE_BYTES &&

@@ -4,7 +4,8 @@
 
 #include "tools/cli/cli_save.h"
 
-/* Implements cli_save.produce. Leaves no files in the work directory. */
+/* The produce() callback of struct cli_save: export the namespace from the source in --from, and
+ * write it to @save. Leaves no files in the work directory. */
 enum cli_exit export_offline_produce(struct cli *cli, struct cli_save *save, bool compresses);
 
 #endif

@@ -34,8 +34,9 @@ enum cli_exit import_target_check_new(struct cli *cli, const char *ns, const cha
                                       const char **mode)
 {
     struct import_target target;
-    /* Check for a running import before reading the mode. In the other order, an import that
-     * finished between the two requests would look cancelled and be replaced. */
+    /* Check for a running import before reading the namespace's mode. In the other order, an import
+     * could finish between the two requests. The mode "importing" without a running import would
+     * then look like a cancelled import, and the finished namespace would be replaced. */
     enum cli_exit code = import_target_check_idle(cli, ns);
 
     if (code == CLI_OK) {
@@ -160,7 +161,7 @@ enum cli_exit import_target_check_erasures(struct cli *cli, const char *ns, uint
     if (code != CLI_OK || !target.exists) {
         return code;
     }
-    /* The import has already deleted the namespace's erasure records. */
+    /* Skip the check: an unfinished import has already deleted the namespace's erasure records. */
     if (target.mode == NAMESPACE_IMPORTING) {
         if (users != NULL) {
             cli_warn("the erasures of namespace \"%s\" cannot be checked during its import", ns);

@@ -30,13 +30,13 @@ void import_target_warn_of_settings(const struct import_target *target,
 /* Fail if an import into @ns is running. */
 enum cli_exit import_target_check_idle(struct cli *cli, const char *ns);
 
-/* Check whether data from @time_ms (0 if unknown) could bring back any of @users that @ns has
- * erased since then. If so, fail with a list of the erasures, or only warn with --with-erased. An
- * erasure still running at @time_ms counts only if @is_partial, because a full import contains that
- * erasure and runs it again.
+/* Check whether importing data from @time_ms (0 if unknown) could bring back any of @users who
+ * have been erased from @ns since then. If so, fail with a list of the erasures; with
+ * --with-erased, only warn. An erasure that was still running at @time_ms counts only if
+ * @is_partial, because a full import contains that erasure and runs it again.
  *
  * Pass NULL for @users if @ns is being replaced. The erasures of all users then count, because the
- * replacement deletes their records. */
+ * replacement deletes the records of those erasures. */
 enum cli_exit import_target_check_erasures(struct cli *cli, const char *ns, uint64_t time_ms,
                                            const struct user_set *users, bool is_partial);
 

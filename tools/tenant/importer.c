@@ -9,8 +9,8 @@
 #include "tools/backup/cli_archive.h"
 #include "tools/client/interruption.h"
 
-/* Other tenants' writes queue behind each batch. A quarter of the maximum batch size halves
- * their wait, and slows the import by less than 10 %. */
+/* Batches have a quarter of the maximum size, because other tenants' writes queue behind each one.
+ * This halves their wait, and slows the import by less than 10 %. */
 #define BATCH_LINES (LIMIT_IMPORT_RECORDS / 4)
 #define BATCH_BYTES (LIMIT_IMPORT_BYTES / 4)
 
@@ -19,8 +19,8 @@
  * election, rather than keeping the cluster busy. */
 #define LONGEST_REST_MS 100u
 
-/* The records to subtract from the totals if the cluster skips a line. Skipping a session also
- * drops its events. */
+/* The records that one line of a batch stands for. If the cluster skips the line, they are
+ * subtracted from importer->imported. A skipped session line also drops the session's events. */
 struct tally {
     enum import_kind kind;
     uint64_t n_events;
@@ -36,9 +36,10 @@ struct run {
     struct buffer batch;
     size_t n_lines;
     struct tally tallies[BATCH_LINES];
-    struct tally held;     /* Tally of the held-back @session. */
-    uint64_t rest_ns;      /* Pause still owed: the remainder below 1 ms. */
-    struct buffer session; /* Session line held back until after its events; or empty. */
+    struct tally held; /* Tally for the line in @session. */
+    uint64_t rest_ns;  /* Fraction of a millisecond to add to the next pause. */
+    /* The current session's line, which is sent only after its events; empty if there is none. */
+    struct buffer session;
     struct buffer rewritten;
 };
 
@@ -387,8 +388,9 @@ static void print_json(const struct importer *importer, const struct export_file
     json_decref(json);
 }
 
-/* Check that the cluster's feature level supports the file's tasks, and warn about stray steps.
- * Must run before the import begins, because that may delete the namespace's contents. */
+/* Check that the cluster's feature level supports the file's tasks, and warn about steps that do
+ * not follow their task in the file. Call this first: beginning the import may delete the
+ * namespace's contents. */
 static enum cli_exit check_steps(struct cli *cli, const struct export_check *check)
 {
     unsigned level = check->level;

@@ -16,9 +16,10 @@ struct importer {
      * *@replaces to a revision, to overwrite an existing object that is no newer than that. */
     enum status (*choose)(void *data, const struct import_record *record, uint64_t *replaces,
                           struct error *error);
-    /* Optional, for a merge: replaces the cluster's own erasure check, which counts the erasures
-     * of all users. Called after the import has begun, because from then on any new erasure
-     * discards the import. */
+    /* Optional, for a merge: checks that the import brings back no erased user's data. It replaces
+     * the cluster's own check, which counts the erasures of all users. It is called after the
+     * import has begun, so that no erasure is missed: from then on, a new one discards the import.
+     */
     enum cli_exit (*check_erasures)(void *data);
     void *data;
     uint64_t imported[IMPORT_KINDS]; /* Records that the cluster stored, by kind. */

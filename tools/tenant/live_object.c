@@ -211,8 +211,8 @@ enum cli_exit live_item_compare(struct cli *cli, const char *ns, const struct it
     enum cli_exit code;
     json_t *page;
 
-    /* Use a prefix listing, because only listings show an item's user. An exact match sorts
-     * first. */
+    /* Find the item by listing its key as a prefix, because only listings show an item's user. If
+     * the exact key exists, it sorts first. */
     percent_encode(item->key, PERCENT_UNRESERVED, &request.path);
     code = cli_send_for_json(cli, &request, &page, NULL);
     if (code != CLI_OK) {

@@ -44,9 +44,9 @@ static enum status search_memory(struct name_set *set)
     return STATUS_OK;
 }
 
-/* Move the entries to the partition files; each depth uses the next four bits of the hash.
- * Search for duplicates first: partitioning never separates equal hashes, so they must stop the
- * recursion before the bits run out. */
+/* Move the entries in memory to the partition files; each depth uses the next four bits of the
+ * hash. First search these entries for duplicates. Equal hashes always go to the same file, so
+ * without that search, many of them would be partitioned again and again until the bits ran out. */
 static enum status spill(struct name_set *set, struct error *error)
 {
     const struct entry *entries = entries_of(set);

@@ -22,7 +22,8 @@ struct name_set {
     struct work_file parts[NAME_SET_PARTS];
 };
 
-/* Both functions return STATUS_EXISTS on finding a duplicate, and can fail as in work_file.h. */
+/* Both functions return STATUS_EXISTS on finding a duplicate, which may happen only in
+ * name_set_finish(). They can also fail with an I/O error of a temporary file (work_file.h). */
 MUST_USE enum status name_set_add(struct name_set *set, struct slice name, uint64_t tag,
                                   struct error *error);
 MUST_USE enum status name_set_finish(struct name_set *set, struct error *error);

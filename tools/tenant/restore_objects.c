@@ -1,6 +1,6 @@
-/* The file is read twice. The first pass compares each selected object with the live one, and
- * records the result as one byte in a temporary file. The second pass sends the objects that must
- * be written. */
+/* Reads the export file twice. The first pass compares each selected session or item with its
+ * current version in the cluster, and records the result as one byte in a temporary file. The
+ * second pass sends those that must be written. */
 #include "tools/tenant/restore_objects.h"
 
 #include <inttypes.h>
@@ -22,8 +22,10 @@ struct plan {
     uint64_t revision;
     struct work_file states;
     uint64_t counts[LIVE_STATES];
-    bool was_found[2][CLI_MAX_REPEATS]; /* Matches: [0] per --session, [1] per --items. */
-    bool is_in_session;                 /* The current lines belong to a selected session. */
+    /* Whether each --session ([0][i]) and each --items prefix ([1][i]) matched a record in the
+     * file. */
+    bool was_found[2][CLI_MAX_REPEATS];
+    bool is_in_session; /* The current lines belong to a selected session. */
     struct session_print session;
     uint64_t time_ms;      /* Time of the source's state. */
     struct user_set users; /* Users that own the selected objects. */
@@ -158,8 +160,8 @@ static enum cli_exit read_revision(struct plan *plan)
                           "the response has no Holdfast-Revision header: is a proxy removing it?");
 }
 
-/* Fail because the source lacks the session @id. Includes the cluster's "not found" message,
- * which may say when the session was deleted, and thus which time to restore from. */
+/* Fail because the source lacks the session @id. If the cluster lacks it too, append the cluster's
+ * "not found" message. It may say when the session was deleted, which helps to choose a time. */
 static enum cli_exit refuse_session(struct plan *plan, const char *id)
 {
     struct cli *cli = plan->cli;

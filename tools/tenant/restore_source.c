@@ -13,8 +13,8 @@
 #include "tools/backup/cli_archive.h"
 #include "tools/client/interruption.h"
 
-/* Suggest the faster --to-revision only for full backups above this size. Smaller ones are
- * restored before the user could react. */
+/* Restoring selected objects is faster at the revision of a full backup. Suggest that revision only
+ * if the backup is larger than this; smaller ones are restored before the user could react. */
 #define HINT_BYTES (256u << 20)
 
 struct source {
@@ -216,7 +216,8 @@ static enum cli_exit export_from(struct source *source, enum cli_exit (*restore)
 
 /* --- Detecting the type of source --- */
 
-/* An unreadable file yields false; the error is reported when it is read as an export. */
+/* True if @file starts like a snapshot. A read error yields false, and is reported when the file
+ * is then read as an export. */
 static bool is_snapshot(const struct export_file *file)
 {
     char start[sizeof IMAGE_MAGIC] = "";

@@ -1,5 +1,5 @@
-/* Counts the steps of each task in an edited export, whose lines can be in any order. Uses about
- * 70 bytes per task that has steps. */
+/* Counts the steps of each task in an edited export, where a task's steps need not be on
+ * consecutive lines. Uses about 70 bytes per task that has steps. */
 #ifndef HOLDFAST_TOOLS_STEP_COUNTS_H
 #define HOLDFAST_TOOLS_STEP_COUNTS_H
 

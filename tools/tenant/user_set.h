@@ -22,7 +22,8 @@ static inline void user_set_add(struct user_set *set, struct slice user_id)
     }
 }
 
-/* An unknown (0) or invalid @hash matches any user in the set. */
+/* True if @set may contain a user with this @hash. An unknown (0) or invalid @hash matches any
+ * set that is not empty. */
 static inline bool user_set_may_have(const struct user_set *set, uint64_t hash)
 {
     return hash == 0 || hash >= ERASURE_HASHES ? set->has_any
