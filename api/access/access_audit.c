@@ -10,9 +10,8 @@
 #include "base/text/percent.h"
 #include "storage/json/jsontext.h"
 
-#define PATH_BYTES                                                                                 \
-    2048u /* Paths are truncated to this, to leave room for the other log fields.                  \
-           */
+/* Paths are truncated to this size, to leave room for the other fields of the log line. */
+#define PATH_BYTES 2048u
 
 static bool is_refusal(const struct response *response)
 {
