@@ -97,8 +97,7 @@ int signals_wait(unsigned limit_s, bool (*is_over)(void *data), void *data)
 
         if (is_over(data)) {
             if (is_end(number)) {
-                /* Resend the consumed stop signal, so that it is not lost if the process
-                 * restarts. */
+                /* Resend the consumed signal, so that a restart does not lose it. */
                 CHECK(kill(getpid(), number) == 0);
             }
             return 0;
