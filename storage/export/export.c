@@ -11,8 +11,8 @@
 #include "storage/state/item_record.h"
 #include "storage/tasks/join.h"
 
-/* Output is passed to the write callback in chunks of about this size. A callback that limits its
- * rate sleeps between chunks. */
+/* Output is passed to the write callback in chunks of about this size. They are small, so that a
+ * rate-limiting callback can sleep between them. */
 #define PIECE_BYTES (64u << 10)
 
 /* --- Writing the file --- */
@@ -125,8 +125,9 @@ static enum status take_item(void *data, struct slice key, struct slice payload)
     return export_walk_add(walk, &record);
 }
 
-/* Clear the link from @part to its parent or blocked task if a newer task has reused that id. The
- * file links tasks only by id, so an import would make the newer task wait for @part. */
+/* The task @part may refer by id to its parent, or to the task that it blocks. Clear that link
+ * if a newer task has since reused the id. Otherwise an import would make the newer task wait for
+ * @part, because the file links tasks only by id. */
 static enum status drop_reused_id(const struct export_walk *walk, struct task_row *part)
 {
     struct slice *id = part->parent.size > 0 ? &part->parent : &part->blocks;
@@ -164,7 +165,7 @@ static enum status take_task(void *data, struct slice key, struct slice id)
     struct export_walk *walk = data;
     enum status status = task_read(walk->view->txn, walk->namespace_id, id, &task->row);
 
-    (void)key; /* The task's row has the same information. */
+    (void)key; /* Unused: the task's row repeats the key's fields. */
     if (status == STATUS_OK) {
         status = drop_reused_id(walk, &task->row);
     }
@@ -268,8 +269,8 @@ static int compare_slices(const void *a, const void *b)
     return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
 }
 
-/* Export each matching item once. After sorting, a prefix is directly followed by the longer
- * prefixes that it covers, which are skipped. */
+/* Export the items that match any of the filter's prefixes, each item once. A prefix that starts
+ * with another listed prefix is redundant and skipped; sorting puts it after that shorter one. */
 static enum status add_items_by_prefix(struct export_walk *walk)
 {
     const size_t n = walk->options->n_prefixes;

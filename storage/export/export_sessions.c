@@ -2,9 +2,9 @@
  * (storage/state/event_id.h) that an import cannot derive from those events:
  *
  * 1. Ids of events that were appended together with others, or that created the session.
- * 2. Ids of rewound or trimmed events, which are stored under the session.
- * 3. Ids of rewound or trimmed events that can only be found through the event's record, because it
- *    has not been purged yet. */
+ * 2. Ids of rewound or trimmed events, found by scanning the id records keyed by the session.
+ * 3. Ids of rewound or trimmed events that are not purged yet and whose id records are still keyed
+ *    by time. These are found by scanning the session's stored events. */
 #include <stdlib.h>
 
 #include "base/core/memory.h"
@@ -66,8 +66,8 @@ static enum status add_event(struct session_walk *session, const struct event_ro
     const struct event_id *known = &waiting.known;
     enum status status;
 
-    /* Omit prev_seq if an import can infer it. It is needed only for the first event, whose
-     * predecessor was trimmed, and only if that was not seq - 1. */
+    /* Omit prev_seq if an import can infer it. The file needs it only for the session's first
+     * remaining event, and only if the trimmed event before it was not number seq - 1. */
     if (row->seq != session->row.first_seq || row->prev_seq == row->seq - 1) {
         record.event.row.prev_seq = 0;
     }
@@ -124,7 +124,7 @@ static enum status add_waiting_ids(const struct session_walk *session)
 
 static bool on_found(void *data, const struct event_row *row)
 {
-    (void)row; /* The requested range holds at most one event. */
+    (void)row; /* Unused: the requested range holds only the wanted event. */
     *(bool *)data = true;
     return true;
 }

@@ -45,7 +45,7 @@ enum export_form {
 
 struct export_text_rule {
     bool (*is_valid)(struct slice text);
-    const char *expected; /* Follows "must be" in the error message. */
+    const char *expected; /* Completes the error message "must be ...". */
 };
 
 /* One field of an object. A table of fields ends with {0}. */
@@ -75,12 +75,13 @@ struct export_field {
 #define FIELD_KIND                 FIELD_IGNORED("kind")
 /* clang-format on */
 
-/* Append the members, each with a comma before it unless it follows the opening brace. */
+/* Append the JSON members for the struct @base, without braces. @text must hold the start of the
+ * object already; a comma is inserted where needed. */
 void export_fields_write(const struct export_field *fields, const void *base, struct buffer *text);
 void export_write_object(const struct export_field *fields, const void *base, struct buffer *text);
 void export_write_base64(struct slice bytes, struct buffer *text);
 
-/* When a function below returns false, it has stored the reason in the object's refusal. */
+/* When a parsing function below returns false, it has stored the reason in object->refusal. */
 
 /* Initialize @object by splitting the JSON object @text into its members. */
 bool export_object_open(struct export_object *object, struct export_parser *parser,

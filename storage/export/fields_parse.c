@@ -1,4 +1,4 @@
-/* Parsing an object by its table: see fields.h. */
+/* Parses a JSON object into a struct, as described by a table of fields; see fields.h. */
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -109,8 +109,9 @@ static void add_member(struct export_object *object, struct jsontext *reader, st
     return_unused(object, buffer);
 }
 
-/* Split @text into members. Those after the first EXPORT_MEMBERS are only checked for syntax: such
- * an object is rejected anyway, because one of the stored members must be unknown. */
+/* Split @text into members, and store up to EXPORT_MEMBERS of them. Any further members are only
+ * checked for syntax. No table has that many fields, so such an object is later rejected for an
+ * unknown member. */
 static enum status split(struct export_object *object, struct slice text, struct error *error)
 {
     struct jsontext_inside inside;
@@ -288,7 +289,8 @@ static bool parse_time(const struct export_object *object, const struct export_f
                              "must be a time before the year 10000 with its offset from UTC, "
                              "like " TIMESTAMP_EXAMPLE);
     }
-    *time_ms = ms < 1 ? 1 : (uint64_t)ms; /* 0 is reserved for "no time". */
+    /* Clamp to 1, because 0 is reserved for "no time". */
+    *time_ms = ms < 1 ? 1 : (uint64_t)ms;
     return true;
 }
 

@@ -1,4 +1,4 @@
-/* Writing an object by its table: see fields.h. */
+/* Writes a struct as a JSON object, as described by a table of fields; see fields.h. */
 #include "base/core/limits.h"
 #include "base/text/base64.h"
 #include "base/text/timestamp.h"

@@ -10,7 +10,8 @@ struct export_kind {
     const struct export_field *fields; /* Offsets refer to struct import_record. */
     /* Parses the FORM_OTHER fields and does the checks that span several fields. May be NULL. */
     bool (*finish)(const struct export_object *object, struct import_record *record);
-    /* Append members whose names depend on their values. May be NULL. */
+    /* Append the members whose JSON name depends on the value, such as "value_text" or
+     * "value_base64". May be NULL. */
     void (*write_more)(const struct import_record *record, struct buffer *text);
 };
 

@@ -1,4 +1,4 @@
-/* The lines of agents, tasks and schedules: see kinds.h. */
+/* The export lines for agents, tasks, steps and schedules: see kinds.h. */
 #include <pthread.h>
 #include <stdio.h>
 
@@ -15,7 +15,7 @@
 static struct export_field task_line_fields[EXPORT_MEMBERS];
 static struct export_field template_fields[TASK_MAX_FIELDS + 1];
 
-/* --- The error and the holder of a task or an attempt --- */
+/* --- The "error" and "holder" members of a task or an attempt --- */
 
 struct failure {
     struct slice type;
@@ -194,7 +194,7 @@ static bool parse_attempts(const struct export_object *object, struct slice *att
     return jsontext_finish(&reader, NULL) == STATUS_OK && is_valid;
 }
 
-/* --- The template of a schedule --- */
+/* --- The task template of a schedule --- */
 
 static bool write_template(const void *base, struct buffer *text)
 {
@@ -281,7 +281,7 @@ static bool write_cancelling(const void *base, struct buffer *text)
     return true;
 }
 
-/* In a task's line, these fields follow the ones that were given at its creation. */
+/* The remaining fields of a task's line. They follow the creation fields from task_fields[]. */
 static const struct export_field progress_fields[] = {
     FIELD_COUNT("blocked_by", task.row.blocked_by),
     FIELD("status", FORM_WORD, task.row.status, .words = task_statuses),
@@ -376,8 +376,8 @@ static bool finish_task(const struct export_object *object, struct import_record
     if (!export_object_has(object, "lane") && row->parent.size == 0) {
         row->lane = row->session_id;
     }
-    /* A task copied from an API response has "cancelling" but no "cancel_requested_at", so use a
-     * nonzero placeholder. */
+    /* A task copied from an API response has "cancelling" but no "cancel_requested_at". Any
+     * nonzero cancelled_at_ms marks the task as being cancelled, so use 1. */
     if (row->cancelled_at_ms == 0 &&
         slice_equals_string(export_object_get(object, "cancelling"), "true")) {
         row->cancelled_at_ms = 1;

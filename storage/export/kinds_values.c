@@ -46,8 +46,8 @@ static bool is_text(const struct item_row *item)
     return size <= (item->value.size + 2) / 3 * 4;
 }
 
-/* Append either "value_text" or "value_base64". Two table fields would each have to scan the value
- * to make this choice. */
+/* Append either "value_text" or "value_base64". This is not done through the field table,
+ * because each of the two fields would have to scan the value to decide whether it applies. */
 static void write_value(const struct import_record *record, struct buffer *text)
 {
     if (is_text(&record->item)) {
@@ -102,8 +102,8 @@ static bool parse_value(const struct export_object *object, struct slice *value,
            export_refuse(object, *name, "one of value, value_text and value_base64 is required");
 }
 
-/* True if feature level 1 accepted @value as JSON. That level validated with jansson, which skips
- * NUL bytes. */
+/* True if @value counted as JSON at feature level 1. Such items must stay importable, although
+ * they may contain NUL bytes: that level validated with jansson, which skips them. */
 static bool was_json_at_first(struct slice value)
 {
     json_t *tree;
@@ -151,8 +151,8 @@ const struct export_kind export_kind_item = {"item", item_fields, finish_item, w
 
 /* --- erasure --- */
 
-/* The counters are capped to prevent overflow, because an unfinished erasure keeps adding to
- * them. */
+/* A count of deleted objects. The upper limit prevents overflow when an imported, unfinished
+ * erasure continues to increment the count. */
 #define FIELD_DELETED(field, member) FIELD(field, FORM_NUMBER, member, .most = LIMIT_IMPORT_SEQ)
 
 static const struct export_field deleted_fields[] = {

@@ -17,7 +17,7 @@
 
 #define EXPORT_SHA256_BYTES 32u
 
-/* A zero or empty field was not given. The metadata is always a JSON object. */
+/* The header line. A field is zero or empty if the file omits it, but metadata defaults to {}. */
 struct export_header {
     struct slice name;
     struct slice metadata;
@@ -60,8 +60,8 @@ struct export_parser {
 };
 
 /* Parse @text, a line without its line feed, and validate it against the API's rules and limits.
- * Omitted fields get their defaults; times, revisions and seq stay 0. @line borrows from @text, and
- * from @parser until the next call. On STATUS_INVALID, @refusal has the reason. */
+ * Omitted fields get their defaults, which are 0 for times, revisions and seq. @line borrows
+ * from @text, and from @parser until the next call. On STATUS_INVALID, @refusal has the reason. */
 MUST_USE enum status export_line_parse(struct export_parser *parser, struct slice text,
                                        struct export_line *line, struct export_refusal *refusal);
 

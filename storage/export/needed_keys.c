@@ -19,8 +19,8 @@ struct range {
 struct needed_keys {
     const struct export_options *options;
     struct buffer ranges[KINDS]; /* Arrays of struct range, indexed by the first key byte. */
-    unsigned kind;               /* The kind being scanned; its ranges are sorted. */
-    size_t position;             /* Index of the current range within that kind. */
+    unsigned kind;               /* The first key byte being scanned; its ranges are sorted. */
+    size_t position;             /* Index of the current range in ranges[kind]. */
 };
 
 static void add(struct needed_keys *needed, struct key key, bool is_prefix)
@@ -67,7 +67,8 @@ static enum status follow_namespace(struct needed_keys *needed, struct slice pay
     return STATUS_OK;
 }
 
-/* An export leaves the session's owner out, so its agent and instance are not needed. */
+/* Add the keys that an export of this session reads. The records of the agent and instance that
+ * own the session are not among them, because an export omits the owner. */
 static enum status follow_session(struct needed_keys *needed, struct slice payload)
 {
     struct session_row row;

@@ -14,9 +14,9 @@ struct needed_keys;
 /* @options is borrowed until needed_keys_close(). */
 struct needed_keys *needed_keys_open(const struct export_options *options);
 
-/* Set @from to a key before which records can be skipped; it stays valid until
- * needed_keys_close(). @last is the most recently offered key, or empty. Returns false if no more
- * records are needed. */
+/* Set @from to the key at which the scan should continue; all records before it can be skipped.
+ * @from stays valid until needed_keys_close(). @last is the key last passed to needed_keys_offer(),
+ * or empty. Returns false if no more records are needed. */
 bool needed_keys_next(struct needed_keys *needed, struct slice last, struct slice *from);
 
 /* Offer the next record in key order. If it is needed, add the keys that it refers to and return
