@@ -1,8 +1,9 @@
 /* The state of one IMPORT_PUT during execution, and the functions that store each kind of record.
  *
  * Each function stores, skips or rejects its record. A rejected record rolls back the whole batch.
- * `holdfast` validates a file before --replace deletes anything, so execution rejects only errors
- * that this validation also finds, and repairs all others. Apply thread only. */
+ * An import with --replace must not fail after it has deleted the old namespace. So these functions
+ * reject only errors that the `holdfast` tool finds when it checks the file beforehand, and repair
+ * all other errors. Apply thread only. */
 #ifndef HOLDFAST_STORAGE_IMPORT_BATCH_H
 #define HOLDFAST_STORAGE_IMPORT_BATCH_H
 
@@ -54,13 +55,14 @@ struct import_times {
     uint64_t expires_at_ms;
 };
 
-/* Fill in the times that the file omits. A merge counts as a new write, which restarts the TTL. */
+/* Fill in the times that the file omits. In a merge import, the object counts as newly written:
+ * its update time is now, and its TTL restarts. */
 struct import_times import_times(const struct import_batch *batch, struct import_times given);
 
 /* A session or an item that is about to be written. */
 struct import_write {
     uint64_t replaces;     /* Newest revision that a merge may overwrite; 0 if none. */
-    uint64_t old_revision; /* Last update of the existing object; 0 if there is none. */
+    uint64_t old_revision; /* Revision of the existing object's last update; 0 if none exists. */
     uint64_t old_bytes;    /* Quota bytes of the existing object, even if it has expired. */
     uint64_t new_bytes;
     uint64_t expires_at_ms; /* Expiry time of the new object. */

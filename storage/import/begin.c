@@ -1,4 +1,5 @@
-/* IMPORT_BEGIN: checks that the import may start, creates its namespace, and writes its row. */
+/* IMPORT_BEGIN: checks that the import may start, creates the namespace unless the import is a
+ * merge, and writes the import's row. */
 #include <inttypes.h>
 
 #include "storage/import/operations.h"
@@ -22,9 +23,10 @@ struct erased {
     uint64_t n;
 };
 
-/* True if the import could restore data that the erasure @row removes. If the erasure was requested
- * in the same millisecond as the export, the revision breaks the tie. An erasure that was
- * unfinished at export time is restarted by a full import, but not by a merge. */
+/* True if the import could restore data that the erasure @row removes. That is the case if the
+ * erasure was requested after the export; within the same millisecond, the revision decides. An
+ * erasure that was unfinished at export time counts only for a merge, because a full import
+ * restarts it. */
 static bool is_undone(const struct import_begin_operation *begin, const struct erasure_row *row)
 {
     if (row->requested_at_ms > begin->time_ms ||
@@ -128,8 +130,9 @@ static enum status begin_merge(struct execution *execution,
     return write_row(execution, begin, false, &was, result);
 }
 
-/* Start a create or replace import. An import that is still running in the replaced namespace ends
- * when that namespace is purged. */
+/* Start a create or replace import. If another import is still running in the replaced
+ * namespace, nothing is done about it here: it is removed when maintenance purges that
+ * namespace. */
 static enum status begin_whole(struct execution *execution,
                                const struct import_begin_operation *begin, bool is_new_name,
                                struct operation_result *result)

@@ -56,9 +56,10 @@ enum status import_item(struct import_batch *batch, const struct import_record *
 
 /* --- Erasures --- */
 
-/* Choose the id of an imported erasure. Future erasures use their revisions as ids, and those are
- * above the import's id. So if *@id is above the import's id, or in use, replace it with the
- * highest free id up to the import's id. Returns STATUS_END if no id is free. */
+/* Choose an id for an imported erasure that no other erasure has or will get. A future erasure's
+ * id is its revision, which is above the import's id. So if *@id is 0, above the import's id, or in
+ * use, replace it with the highest free id up to the import's id. Returns STATUS_END if no id is
+ * free. */
 static enum status choose_id(struct import_batch *batch, uint64_t *id)
 {
     struct execution *execution = batch->execution;

@@ -69,7 +69,7 @@ enum status import_event(struct import_batch *batch, const struct import_event *
         return import_refuse(batch, "seq must be greater than that of the preceding event");
     }
     log->next_seq = highest(log->next_seq, given->row.seq);
-    if (log->event_count == 0) { /* The events before the first one were trimmed. */
+    if (log->event_count == 0) { /* First event: continue after any trimmed events. */
         bool is_known = given->row.prev_seq != 0 && given->row.prev_seq < log->next_seq;
 
         log->last_seq = is_known ? given->row.prev_seq : log->next_seq - 1;
@@ -141,9 +141,10 @@ enum status import_event_id(struct import_batch *batch, const struct import_even
 /* --- Sessions --- */
 
 /* Choose the session's next event number. Clients may have seen other events under this session id:
- * from a replaced or deleted session, or from the source after the export. Unless the import is
- * gapless, numbering therefore jumps to origin_time_steps(), which exceeds all of those. The
- * revision is a higher bound only briefly after a restore, or if the clock is behind. */
+ * in a replaced or deleted session, or in the source cluster after the export. New events must not
+ * reuse their numbers. So unless the import has is_gapless set, numbering jumps past the current
+ * time as origin_time_steps(), and past the revision. The revision is the higher of the two only
+ * briefly after a restore, or if the clock is behind. */
 static void set_numbers(const struct import_batch *batch, const struct session_row *given,
                         const struct session_row *replaced, struct session_row *row)
 {
@@ -164,9 +165,10 @@ static void set_numbers(const struct import_batch *batch, const struct session_r
     row->next_seq = highest(next_seq, row->numbers_above + 1);
 }
 
-/* The session's position in lists with sort=updated. All later writes must sort after it. A file
- * from another system has only timestamps. These can serve as positions, because importing such a
- * file raises the revision far above them. */
+/* Return the session's sort key for lists with sort=updated. Later writes must sort after it, so it
+ * never exceeds the current revision. If the file has no updated_revision, as when it comes from
+ * another system, the update time in milliseconds is used instead. That works because importing
+ * such a file raises the cluster's revision far above any timestamp. */
 static uint64_t updated_revision(const struct import_batch *batch, const struct session_row *given,
                                  uint64_t updated_at_ms)
 {
@@ -242,7 +244,8 @@ enum status import_session(struct import_batch *batch, const struct import_recor
     set_numbers(batch, given, &object.was, row);
     if (!admits(batch, record->replaces, &object)) {
         if (batch->row.log_records == 0) {
-            batch->row.log.object_id = 0; /* There is nothing to purge. */
+            /* No events were stored, so keep import_drop_log() from queuing a purge. */
+            batch->row.log.object_id = 0;
         }
         return import_drop_log(execution->txn, &batch->row);
     }

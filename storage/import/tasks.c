@@ -102,8 +102,9 @@ static struct slice *link_of(struct task_row *row, enum task_attribute index)
     return index == TASK_BY_PARENT ? &row->parent : &row->blocks;
 }
 
-/* Clear the parent or blocks link of @row if it would close a cycle, whose tasks would wait or be
- * retained forever. That is possible only if a task imported earlier links to @row. */
+/* Clear the parent or blocks link of @row if it would close a cycle, whose tasks would wait or
+ * be retained forever. A cycle is possible only if a task imported earlier links to @row. Cycles of
+ * more than LIMIT_IMPORT_CYCLE_TASKS tasks are not detected. */
 static enum status break_cycle(struct execution *execution, enum task_attribute index,
                                struct task_row *row)
 {
@@ -127,8 +128,8 @@ static enum status break_cycle(struct execution *execution, enum task_attribute 
     return status == STATUS_END || status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-/* Count the already imported tasks that block @row or are its children, depending on @index.
- * Holdfast's own exports list such tasks after @row. */
+/* Count in @row the already imported tasks that block it or are its children, depending on
+ * @index. Holdfast's own exports normally list such tasks after @row, but other files may not. */
 static enum status count_earlier(struct execution *execution, enum task_attribute index,
                                  struct task_row *row)
 {
@@ -221,8 +222,8 @@ static enum status cancel_late_children(struct execution *execution, const struc
                                                                : STATUS_OK;
 }
 
-/* Count the imported @child in its parent. A child that was being cancelled ends when it is
- * imported, which can wake the parent. */
+/* Add the imported @child to its parent's count of children. @given is the child as the file has
+ * it. A child that was being cancelled ends when it is imported, which can wake the parent. */
 static enum status count_child(struct execution *execution, const struct task_row *given,
                                const struct task_row *child)
 {
@@ -286,8 +287,8 @@ enum status import_task(struct import_batch *batch, const struct import_task *gi
     return status == STATUS_OK ? count_child(execution, &given->row, &row) : status;
 }
 
-/* Import a step without checking the task's limit on step bytes: signals to existing waits can
- * legitimately exceed it. */
+/* Import a step. The task's limit on step bytes is not checked, because an exported task may
+ * legitimately exceed it: a signal to an existing wait is stored regardless of that limit. */
 enum status import_task_step(struct import_batch *batch, const struct import_step *given)
 {
     struct execution *execution = batch->execution;
@@ -305,7 +306,8 @@ enum status import_task_step(struct import_batch *batch, const struct import_ste
                                    : status;
     }
     if (was.steps >= step_limit(execution)) {
-        /* Skipping the record would make the task execute the step again. */
+        /* The task has too many steps. Reject the record, because skipping it would make the
+         * task execute the step again. Older feature levels still skip it. */
         return execution->feature_level >= FEATURE_LEVEL_MANY_STEPS
                    ? import_refuse(batch, "task_id names a task that cannot have more steps")
                    : import_skip(batch, IMPORT_SKIP_TOO_LARGE);
