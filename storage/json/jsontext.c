@@ -120,7 +120,8 @@ static size_t skip_special(struct jsontext *reader, size_t at)
  * Stops early when fewer than eight bytes remain.
  *
  * Tests eight bytes at a time: subtracting a constant from each byte sets the high bit of the bytes
- * that are smaller. A borrow can wrongly mark later bytes, but never an earlier one. */
+ * that are smaller. A borrow can also set that bit in later bytes, which is harmless, because only
+ * the first marked byte is used. */
 static size_t skip_ordinary(struct slice text, size_t at)
 {
     const uint64_t ones = UINT64_MAX / 0xff;

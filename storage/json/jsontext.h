@@ -11,8 +11,8 @@
 #include "base/core/buffer.h"
 #include "base/core/error.h"
 
-/* From this feature level (feature.h) on, nodes store and merge any JSON text. Below it, they
- * reject whatever document_parse() rejects. */
+/* From this feature level (feature.h) on, nodes store and merge any JSON text that this reader
+ * accepts. At lower levels, they also reject text that document_parse() rejects. */
 #define JSONTEXT_LEVEL 2
 
 struct jsontext {
@@ -21,7 +21,7 @@ struct jsontext {
     size_t at;
     unsigned depth;
     unsigned spare_levels;
-    size_t n_loose;      /* White space and escapes seen so far that compaction would rewrite. */
+    size_t n_loose;      /* Count of the spaces and escapes read that compaction may rewrite. */
     struct buffer names; /* Stack of the hashes of member names in all open objects. */
     const char *refusal; /* The first error, found at offset @at; NULL if none. */
 };

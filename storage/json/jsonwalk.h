@@ -8,7 +8,7 @@
 
 #include "base/core/buffer.h"
 
-/* The first byte of the value; 0 for an empty place. */
+/* The first byte of the value at @place, which identifies its type; 0 if @place is empty. */
 static inline uint8_t jsonwalk_kind(struct slice place)
 {
     return place.size == 0 ? 0 : place.data[0];

@@ -94,7 +94,8 @@ static bool parse_member(struct parser *parser, const struct outline *outline, s
     if (value == NULL) {
         return false;
     }
-    key = jsontext_decode(name, &parser->name); /* Parsing the value may have reused the buffer. */
+    /* Decode the name again, because parsing the value may have overwritten parser->name. */
+    key = jsontext_decode(name, &parser->name);
     CHECK(json_object_setn_new_nocheck(object, (const char *)key.data, key.size, value) == 0);
     return true;
 }
@@ -133,7 +134,7 @@ static json_t *parse(struct parser *parser, const struct outline *expected)
         } else if (first == '{') {
             is_good = parse_member(parser, element.inside, name, whole);
         } else {
-            /* Without an outline for the elements, no nested objects are expected. */
+            /* An array element. It may be an object only if the outline describes the elements. */
             json_t *value = parse(parser, element.inside == NULL ? NULL : &element);
 
             is_good = json_array_append_new(whole, value) == 0;
@@ -192,7 +193,7 @@ enum status outline_parse_response(struct slice text, const struct outline *outl
 
 static void write_members(const json_t *object, const struct outline *outline, struct buffer *text)
 {
-    json_t *walked = (json_t *)object; /* Iterating does not modify the object. */
+    json_t *walked = (json_t *)object; /* Safe cast: iterating does not modify the object. */
     const char *lead = "{";
 
     for (void *iter = json_object_iter(walked); iter != NULL;

@@ -1,9 +1,9 @@
-/* Parses JSON into a tree in which some members remain text. Holdfast interprets its own fields,
- * but passes the clients' data through without converting it (jsontext.h).
+/* Parses JSON into a jansson tree in which some members remain JSON text. Holdfast interprets its
+ * own fields, but passes the clients' data through without converting it (jsontext.h).
  *
- * An outline lists the members that remain text, and the maximum size of the others. A request's
- * tree is thus bounded by what its handler accepts, not by what a client sends. No I/O or global
- * state; usable on any thread. */
+ * An outline is a table that lists the members that remain text, and the maximum size of nested
+ * objects and arrays. A request's tree is thus bounded by what its handler accepts, not by what a
+ * client sends. No I/O or global state; usable on any thread. */
 #ifndef HOLDFAST_STORAGE_OUTLINE_H
 #define HOLDFAST_STORAGE_OUTLINE_H
 
@@ -33,9 +33,10 @@ struct outline {
 #define OUTLINE_ARRAY(name, most, inside) {(name), OUTLINE_IS_ARRAY, (most), (inside)}
 /* clang-format on */
 
-/* Parse @text, an object whose members are described by @outline (which may be NULL). Text members
- * become strings that hold compact JSON. Elsewhere, a whole number in range becomes an integer in
- * any notation, and strings are decoded by jsontext_decode().
+/* Parse @text, an object whose members are described by @outline (which may be NULL). A member
+ * marked OUTLINE_TEXT becomes a string that holds its compact JSON. In other members, strings are
+ * decoded by jsontext_decode(), and a whole number in int64_t range becomes an integer, even if it
+ * is written as 1.0 or 1e3.
  *
  * An object or array is truncated to its limit plus one member, so that the caller can detect the
  * excess. An object or array that the outline does not expect is parsed as empty. Syntax errors

@@ -23,9 +23,9 @@ static struct patch_member *first_member(const struct patch *patch)
     return (struct patch_member *)(void *)patch->members.data;
 }
 
-/* If @bytes is in the scratch buffer, copy it to memory that lives as long as the patch. Rewriting
- * never lengthens the text, so the first reservation suffices and the buffer is never
- * reallocated. */
+/* If @bytes is in the scratch buffer, copy it to patch->rewritten, which lives as long as the
+ * patch. That buffer is reserved once, with the size of the whole text. Rewriting never lengthens
+ * text, so the buffer is never reallocated, and earlier copies stay valid. */
 static struct slice keep(struct parser *parser, struct slice bytes)
 {
     struct buffer *rewritten = &parser->patch->rewritten;
@@ -71,7 +71,7 @@ static int compare_members(const void *a, const void *b)
     return slice_compare(left->name, right->name);
 }
 
-/* Build the lookup index by sorting: unlike a hash table, crafted names cannot make it slow. */
+/* Build the lookup index as a sorted array, because crafted names could make a hash table slow. */
 static void sort_members(struct patch *patch)
 {
     size_t n = patch->root->n_inside;

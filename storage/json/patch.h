@@ -7,7 +7,7 @@
 #include "base/core/buffer.h"
 #include "base/core/error.h"
 
-/* The list is in document order, so an object is directly followed by its members. */
+/* One entry of the flat list. The list is in document order: an object precedes its members. */
 struct patch_member {
     struct slice name;  /* Unquoted and unescaped. */
     struct slice value; /* Compact JSON; empty for an object. */

@@ -14,7 +14,7 @@ static bool rewrite_token(struct slice token, enum token_use use, struct buffer 
     if (document_parse(token, &value, NULL) != STATUS_OK) {
         return false;
     }
-    /* jansson refuses U+0000 in names. */
+    /* Reject a name that contains U+0000, as jansson does when it parses a whole object. */
     is_good =
         use == TOKEN_AS_VALUE || strlen(json_string_value(value)) == json_string_length(value);
     document_write(value, rewritten);
