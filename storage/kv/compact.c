@@ -12,7 +12,9 @@
 
 #define COPY_SUFFIX ".compact"
 #define DATA_FILE   "/data.mdb"
-#define STEP_BYTES  (8U << 20) /* Bytes per transaction, which keeps its dirty pages in memory. */
+/* Bytes copied per transaction. Limits memory use: LMDB holds a transaction's dirty pages in
+ * RAM. */
+#define STEP_BYTES (8U << 20)
 
 static enum status check_room(struct store *store, struct compaction *compaction,
                               struct error *error)

@@ -1,12 +1,13 @@
 /* Key lookups in LMDB that also verify a "not found" result.
  *
  * A record's checksum protects only the reads that find it. A flipped bit in a key or a branch page
- * makes a search end in the wrong place, which looks like a missing record. So after a miss, the
- * two neighboring records must be in key order and have valid checksums. */
+ * makes a search end in the wrong place, which looks like a missing record. So after a miss, this
+ * file checks that the records on both sides of the key are in order and have valid checksums. */
 #include "storage/kv/record.h"
 #include "storage/kv/store_private.h"
 
-/* Larger neighbors are not verified: they may be on overflow pages, which cost many disk reads. */
+/* The checksum of a neighboring record is verified only up to this size. A larger record may be
+ * on overflow pages, which cost many disk reads. */
 #define INLINE_BYTES 2000U
 
 enum status lookup_check_neighbor(struct store *store, struct slice key, struct slice bytes)

@@ -1,6 +1,6 @@
-/* Sets a thread-local flag during the LMDB calls that trust page contents. A damaged page can crash
- * any of them, and the signal handler must distinguish that from a bug elsewhere
- * (store_is_following_pages()). */
+/* Wraps the LMDB calls that can crash on a damaged page, so that a thread-local flag is set
+ * while they run. The signal handler reads the flag through store_is_following_pages(), to
+ * distinguish a damaged file from a bug elsewhere. */
 #ifndef HOLDFAST_STORAGE_PAGE_CALLS_H
 #define HOLDFAST_STORAGE_PAGE_CALLS_H
 

@@ -7,13 +7,16 @@
 
 #include "storage/kv/store_private.h"
 
-#define MIN_CREDIT    8u  /* A run with less credit is not prefetched. */
-#define MAX_GAP_PAGES 64u /* An access farther from every run starts a new run. */
-/* A run loses one credit per this many skipped pages. A cloud disk transfers about ten pages in the
- * time of one I/O operation, so a run that uses less than a fifth of its pages gains too little to
- * justify the cache space. */
+/* A run (prefetch.h) is prefetched only once its credit has reached this many pages. */
+#define MIN_CREDIT 8u
+/* An access that is more than this many pages from every run starts a new run. */
+#define MAX_GAP_PAGES 64u
+/* A run's credit drops by one for this many pages that it skips. So a run that reads less than a
+ * fifth of its pages is not prefetched. It would gain too little to justify the cache space, since
+ * a cloud disk transfers about ten pages in the time of one I/O operation. */
 #define SKIPS_PER_CREDIT 4u
-/* Linux truncates a prefetch request to the device's read-ahead size, which defaults to this. */
+/* Maximum size of one madvise() request. Linux truncates a request to the device's read-ahead
+ * size, which is 128 KiB by default. */
 #define REQUEST_BYTES (128u << 10)
 
 static size_t smaller(size_t a, size_t b)
@@ -39,7 +42,8 @@ static bool is_near(const struct prefetch_run *run, size_t page)
     return run->next != 0 && page + MAX_GAP_PAGES >= run->next && page <= run->next + MAX_GAP_PAGES;
 }
 
-/* Return the run of @page, moved to the front. A new run replaces the least recently used one. */
+/* Return the run that @page belongs to, after moving it to runs[0]. If there is none, start a
+ * new run, which replaces the least recently used one. */
 static struct prefetch_run *find_run(struct prefetch *prefetch, size_t page)
 {
     struct prefetch_run *runs = prefetch->runs;
@@ -55,7 +59,8 @@ static struct prefetch_run *find_run(struct prefetch *prefetch, size_t page)
     return runs;
 }
 
-/* Extend @run with an access to the pages [@first, @end), and prefetch according to its credit. */
+/* Add an access to the pages [@first, @end) to @run. If run->credit is at least MIN_CREDIT, also
+ * prefetch that many pages beyond @end. */
 static void extend(struct prefetch_run *run, const struct read_ahead *file, size_t first,
                    size_t end)
 {
@@ -109,7 +114,8 @@ void prefetch_bytes(const struct store *store, struct slice bytes)
 
 /* --- Dropping pages from the cache --- */
 
-/* The lowest run that has unused prefetched pages at or after @page; NULL if there is none. */
+/* Of the runs with prefetched but still unread pages at or after @page, return the one that
+ * comes first in the file; NULL if there is none. */
 static const struct prefetch_run *next_window(const struct prefetch *prefetch, size_t page)
 {
     const struct prefetch_run *lowest = NULL;

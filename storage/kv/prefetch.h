@@ -15,7 +15,8 @@
 
 #define PREFETCH_RUNS         16u
 #define PREFETCH_WINDOW_BYTES (2u << 20) /* Maximum prefetch distance ahead of a run. */
-#define PREFETCH_DROP_BYTES   (8u << 20) /* Record bytes scanned between two cache drops. */
+/* A scan evicts the store's pages from the page cache after reading this many record bytes. */
+#define PREFETCH_DROP_BYTES (8u << 20)
 
 struct store;
 
@@ -23,13 +24,14 @@ struct store;
 struct prefetch_run {
     size_t next;      /* The page after the last one that was used. */
     size_t requested; /* The page after the last one that was prefetched. */
-    size_t credit;    /* Pages used, less a penalty for those skipped. */
+    size_t credit;    /* How far to prefetch: pages read, less a penalty for pages skipped. */
 };
 
 struct prefetch {
     /* Private. */
     struct prefetch_run runs[PREFETCH_RUNS]; /* The most recently used comes first. */
-    size_t walked_bytes;                     /* Record bytes scanned since the last drop. */
+    /* Record bytes scanned since prefetch_drop_behind() last evicted pages from the page cache. */
+    size_t walked_bytes;
 };
 
 /* Report that @bytes is about to be read in full, and prefetch accordingly. Does nothing if @bytes
@@ -39,8 +41,8 @@ void prefetch_access(struct prefetch *prefetch, const struct store *store, struc
 /* Like prefetch_access(), but prefetch exactly the pages of @bytes, even a single one. */
 void prefetch_bytes(const struct store *store, struct slice bytes);
 
-/* Report that a scan has read @size_bytes of records. Every PREFETCH_DROP_BYTES, drop all of the
- * store's cached pages, except those prefetched for the scan. */
+/* Report that a scan has read @size_bytes of records. After every PREFETCH_DROP_BYTES, evict the
+ * store's pages from the page cache, except those that were prefetched and are still unread. */
 void prefetch_drop_behind(struct prefetch *prefetch, const struct store *store, size_t size_bytes);
 
 #endif

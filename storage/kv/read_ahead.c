@@ -19,7 +19,7 @@ struct read_ahead read_ahead_of(const void *place)
         void *begin;
         void *end;
 
-        /* If fgets() splits a long line, the remainder does not match this pattern. */
+        /* fgets() may split a long line. That is harmless: the remainder fails this pattern. */
         if (sscanf(line, "%p-%p ", &begin, &end) == 2 && place >= begin && place < end) {
             found.map = begin;
             found.size = (size_t)((char *)end - (char *)begin);
@@ -31,7 +31,7 @@ struct read_ahead read_ahead_of(const void *place)
     return found;
 }
 
-/* Returns whether the advice has changed. */
+/* Turn read-ahead off or on. Returns true if the setting has changed. */
 static bool advise(struct read_ahead *read_ahead, bool is_off)
 {
     if (read_ahead->map == NULL || is_off == read_ahead->is_off) {

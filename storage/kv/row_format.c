@@ -60,8 +60,8 @@ void row_encode(const struct row_format *format, const void *row, struct buffer 
     }
 }
 
-/* Read a byte that must be below @count. Rejecting other values keeps each row's encoding
- * unique. */
+/* Read a byte that must be below @count, and fail the reader otherwise. Being strict ensures
+ * that a row has only one valid encoding. */
 static uint8_t get_below(struct wire_reader *reader, uint8_t count)
 {
     uint8_t value = wire_get_u8(reader);
@@ -94,10 +94,11 @@ static void get_field(const struct row_field *field, struct wire_reader *reader,
 enum status row_decode(const struct row_format *format, struct slice bytes, void *row)
 {
     struct wire_reader reader = wire_reader_of(bytes);
-    struct wire_reader zeros = {.failed = true}; /* Yields 0 or empty for every field. */
+    /* A failed reader yields 0 or empty, so it supplies the fields that @version lacks. */
+    struct wire_reader zeros = {.failed = true};
     uint8_t version = wire_get_u8(&reader);
 
-    if (version == 0) { /* Also the case if @bytes is empty. */
+    if (version == 0) { /* Empty @bytes also read as version 0. */
         return STATUS_CORRUPT;
     }
     if (version > format->fields[format->n_fields - 1].since) {

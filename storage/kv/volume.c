@@ -10,7 +10,8 @@
  * is not listed, because its type does not reveal the underlying storage. */
 const char *volume_network_name(long type)
 {
-    switch ((unsigned long)type & 0xffffffff) { /* Some magic numbers are sign-extended. */
+    /* Mask to 32 bits, because some magic numbers arrive sign-extended. */
+    switch ((unsigned long)type & 0xffffffff) {
     case NFS_SUPER_MAGIC:
         return "NFS";
     case SMB_SUPER_MAGIC:
