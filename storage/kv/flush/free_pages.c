@@ -1,4 +1,4 @@
-/* Drops the pages that a flush has freed from the page cache.
+/* After a flush, evicts the pages that it has freed from the kernel's page cache.
  *
  * LMDB lists free pages in its tree 0, which `mdb_stat -f` also reads: the key is a transaction id,
  * and the value is a count followed by that many page numbers, in descending order. */
@@ -43,7 +43,8 @@ static int drop_list(const struct store *store, MDB_val list)
 
 int free_pages_drop(struct store *store, size_t txnid)
 {
-    MDB_txn *mdb = store->scrub.mdb; /* Free to use: no scrub runs during a flush. */
+    /* Borrow the scrub's read transaction, which is idle because no scrub runs during a flush. */
+    MDB_txn *mdb = store->scrub.mdb;
     MDB_val key = {.mv_size = sizeof txnid, .mv_data = &txnid};
     MDB_cursor *cursor;
     MDB_val list;

@@ -2,8 +2,8 @@
 
 #include "storage/kv/store_private.h"
 
-/* A gap is opened only if at least this many new records will go into it. This is also the number
- * of writes between two checks for a gap. */
+/* Existing records are removed to open a gap (gap.h) only if at least this many new records will
+ * go into it. gap_open() also checks for that only once per this many writes. */
 #define GAP_RUN 16u
 
 /* Upper bound of LMDB's per-record overhead on a page. */
@@ -54,7 +54,7 @@ int gap_open(struct gap *gap, MDB_cursor *cursor, struct memtable_node *node)
     gap->written = 0;
     rv = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);
     if (rv == MDB_NOTFOUND) {
-        return 0; /* LMDB already fills pages when appending at the end of the tree. */
+        return 0; /* End of the tree: no gap is needed, as LMDB fills pages when appending. */
     }
     if (rv != 0 || !is_worth_it(node, slice_of_val(key))) {
         return rv;

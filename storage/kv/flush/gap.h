@@ -25,8 +25,9 @@ struct gap {
     unsigned written;    /* Records written since the last check for a gap. */
 };
 
-/* Call after writing @node's record through @cursor. Removes the records after it if many more
- * memtable records sort before them. Returns an LMDB error code. */
+/* Call after writing @node's record through @cursor. If many of the next memtable records sort
+ * before the next LMDB record, move that record and up to a page of its successors into @gap.
+ * Returns an LMDB error code. */
 int gap_open(struct gap *gap, MDB_cursor *cursor, struct memtable_node *node);
 
 /* Reinsert the removed records unless all sort after @key, the next key to write. If @key.data is

@@ -1,4 +1,5 @@
-/* These macros would make libc's headers rename pwrite to pwrite64, but this file defines both. */
+/* This file defines both pwrite() and pwrite64(), so keep libc's headers from renaming the
+ * first. */
 #undef _FILE_OFFSET_BITS
 #undef _TIME_BITS
 
@@ -15,7 +16,7 @@
 #include "base/os/files.h"
 #include "base/os/interposed.h"
 
-/* A chunk of 256 KiB and then a 2 ms sleep limit writes to 130 MB/s. A chunk is small enough not to
+/* Sleeping 2 ms after each 256 KiB chunk caps writes at 130 MB/s. A chunk is small enough not to
  * delay a Raft log write noticeably. */
 #define PIECE_BYTES (256u << 10)
 #define REST_NS     2000000

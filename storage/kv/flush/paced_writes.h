@@ -4,8 +4,8 @@
  * the sync ends, each small Raft log write would take up to 100 ms. So this module starts writeback
  * immediately, one chunk at a time, and sleeps after each chunk.
  *
- * LMDB has no such option, so this module interposes pwrite() and writev(): the dynamic linker
- * prefers its definitions, which call the C library's and then sleep if necessary. */
+ * LMDB has no such option, so this module defines its own pwrite() and writev(). The dynamic linker
+ * binds LMDB's calls to them. They call the C library's functions, and then sleep if necessary. */
 #ifndef HOLDFAST_STORAGE_PACED_WRITES_H
 #define HOLDFAST_STORAGE_PACED_WRITES_H
 

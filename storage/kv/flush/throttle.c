@@ -1,12 +1,14 @@
 #include "storage/kv/flush/throttle.h"
 
-#define LEAST_ROOM 0.01 /* Lower bound for the memtable's free fraction, which is a divisor. */
+/* Lower bound for the memtable's free fraction, so that dividing by it is safe. */
+#define LEAST_ROOM 0.01
 /* Cap on a single delay, to limit the latency that waiting clients see. */
 #define LONGEST_REST_NS 100e6
 
 #define LEAST_DELAY_MS 8000U
 #define MOST_DELAY_MS  60000U
-#define MS_PER_PAGE    4U /* 250 writes per second are a light load for any disk. */
+/* Flush delay per page. This averages 250 page writes per second, a light load for any disk. */
+#define MS_PER_PAGE 4U
 
 uint64_t throttle_flush_delay_ms(uint64_t pages)
 {
@@ -26,7 +28,8 @@ uint64_t throttle_checkpoint_delay_ms(uint64_t pages)
 uint64_t throttle_rest_ns(double added, double used, uint64_t took_ns, uint64_t flush_ns,
                           uint64_t expected_ns)
 {
-    /* If this flush outlasts the estimate, assume that it needs another 50% of its time so far. */
+    /* Estimate the flush's remaining time from the previous flush, but assume at least half of
+     * the time that it has already run. */
     double left_ns = (double)flush_ns / 2;
     double planned_ns = (double)expected_ns / THROTTLE_AIM;
     double room = used < 1 - LEAST_ROOM ? 1 - used : LEAST_ROOM;

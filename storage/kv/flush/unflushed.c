@@ -7,7 +7,7 @@
 #include "base/core/check.h"
 #include "storage/kv/store_private.h"
 
-/* Consecutive keys are assumed to share pages, this many per page. */
+/* Keys with consecutive numbers (memtable_successors()) are assumed to fit this many to a page. */
 #define SUCCESSORS_PER_PAGE 8U
 
 #define SAMPLE_SIZE 256U
@@ -73,8 +73,8 @@ static int count_last_keys(const struct store *store, MDB_cursor *cursor, size_t
     return rv;
 }
 
-/* True if enough keys were added since the last sample, and the estimate could exceed @least_pages
- * if each of them has its own page. */
+/* True if a new sample is worth taking: enough keys were added since the last one, and the page
+ * estimate would exceed @least_pages if each new key needed its own page. */
 static bool is_sample_due(const struct store *store, size_t least_pages)
 {
     /* No lock is needed: only this thread replaces the active memtable. */
