@@ -1,8 +1,8 @@
 /* Persists the progress of an unfinished scrub in the "local" tree, because a scrub can take days.
  *
- * The saved partial hash is valid only for the records that the file had at that time. Older
- * releases modify records without updating it. So the saved record includes the state hash, and is
- * used only if the file still has that hash. */
+ * The progress includes a hash of the records scrubbed so far. An older release that runs in the
+ * meantime modifies records without updating that hash. So the state hash is saved too, and the
+ * progress is used only if the file still has that state hash. */
 #include <string.h>
 
 #include "base/os/log.h"
@@ -103,7 +103,8 @@ enum status scrub_open(struct store *store, struct error *error)
     return STATUS_OK;
 }
 
-/* Save the progress in a separate transaction, because a node without writes never flushes. */
+/* Save the progress in its own transaction. A flush normally saves it, but a node without writes
+ * never flushes. */
 static int save_without_flush(struct store *store)
 {
     struct state state;
