@@ -8,7 +8,8 @@
 #include "base/core/memory.h"
 #include "base/os/clock.h"
 
-/* A failed applier never completes its work, so the waiter polls for failure at this interval. */
+/* How often wait_for_work() checks whether the applier has failed. A failed applier never
+ * completes the pending work, so it would never signal the waiting thread. */
 #define POLL_MS 100u
 
 struct catch_up {

@@ -2,7 +2,8 @@
  * node's apply thread, and compares the state hash after each.
  *
  * Steps are committed entries, so it is always safe to execute them. They are not in this node's
- * Raft log, so the state does not record them as stored (rule 4 of docs/internals/libraft.md).
+ * Raft log, so they do not advance the state's record of the last index that the log has on disk
+ * (`stored` in rule 4 of docs/internals/libraft.md).
  *
  * Used by a single thread, which blocks while the apply thread works. */
 #ifndef HOLDFAST_STORAGE_CATCH_UP_H
@@ -23,9 +24,9 @@ uint64_t catch_up_index(const struct catch_up *catch_up);
 MUST_USE enum status catch_up_check(struct slice steps, uint64_t after, uint64_t *last_index,
                                     struct error *error);
 
-/* Execute @steps, which must have passed catch_up_check() for an already executed index. Returns
- * STATUS_MISMATCH if the state hash after a step differs from the other member's, or
- * STATUS_CANCELED if the applier has failed (it reports the reason itself). */
+/* Execute @steps. They must have passed catch_up_check() with an @after that the state has
+ * already executed. Returns STATUS_MISMATCH if the state hash after a step differs from the other
+ * member's, or STATUS_CANCELED if the applier has failed (it reports the reason itself). */
 MUST_USE enum status catch_up_execute(struct catch_up *catch_up, struct slice steps,
                                       struct error *error);
 

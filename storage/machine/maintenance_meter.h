@@ -12,15 +12,14 @@ struct command;
 struct store;
 
 struct maintenance_report {
-    /* Records added by the entry, minus those removed. A maintenance step counts as removing at
-     * least the budget that it used, because an erasure can make progress without removing
-     * anything. */
+    /* Records added by the entry, minus those removed. A MAINTAIN operation counts as removing
+     * at least @records, because an erasure can make progress without removing anything. */
     int64_t growth;
-    bool has_step;    /* The entry had a maintenance step, described by the fields below. */
+    bool has_step;    /* The entry had a MAINTAIN operation, described by the fields below. */
     bool has_more;    /* More maintenance is still due. */
-    uint32_t records; /* Budget used by the step. */
-    uint64_t cost_ns; /* Execution time of the step alone. */
-    uint64_t faults;  /* Major page faults during the step. */
+    uint32_t records; /* How much of its max_records the operation used. */
+    uint64_t cost_ns; /* Execution time of that operation alone. */
+    uint64_t faults;  /* Major page faults during that operation. */
 };
 
 struct maintenance_meter {
@@ -33,7 +32,7 @@ struct maintenance_meter {
     uint64_t faults_before;
 };
 
-/* Call before executing an entry. The following calls fill in @report, which is borrowed. */
+/* Call before executing an entry. @report is borrowed; maintenance_meter_result() fills it in. */
 void maintenance_meter_begin(struct maintenance_meter *meter, const struct store *store,
                              struct maintenance_report *report);
 

@@ -11,7 +11,7 @@ static void offer(struct ranking *ranking, double score, struct slice ns, struct
 
     ranking->n_offered++;
     if (ns.size >= sizeof ranked.ns || agent_id.size > sizeof ranked.agent_id) {
-        return; /* Too long to be a valid name, so no request could refer to it. */
+        return; /* Skip a name that is too long to be valid: no request could refer to it. */
     }
     if (at < RANKING_PLACES) {
         ranking->n++;
@@ -67,7 +67,7 @@ void ranking_offer_agent(struct ranking *ranking, struct slice ns, const struct 
     }
 }
 
-/* --- Refreshing --- */
+/* --- Recomputing the scores of a ranking --- */
 
 static enum status offer_agent_again(struct ranking *ranking, struct view *view,
                                      const struct namespace_row *ns, struct slice id,

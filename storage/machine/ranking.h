@@ -34,7 +34,8 @@ struct ranking {
 /* Insert a namespace or an agent into the ranking if it qualifies and scores high enough. */
 void ranking_offer_namespace(struct ranking *ranking, const struct namespace_row *row,
                              const struct namespace_counters *counters);
-/* @wait_ms is the result of waiting_longest(), or NULL if no task is ready. */
+/* @wait_ms is used only by RANKING_WAIT: the result of waiting_longest(), or NULL if no task is
+ * ready. */
 void ranking_offer_agent(struct ranking *ranking, struct slice ns, const struct agent_row *row,
                          const struct agent_counts *counts, const uint64_t *wait_ms);
 

@@ -11,21 +11,22 @@
 #include "storage/schema/command.h"
 
 #define FIRST_SLOTS 64u
-/* A bucket's debt is capped at this many seconds of its rate. Debt comes from writes that were
- * admitted before they could be counted, for example before the first one was executed. */
+/* A bucket's level can fall below 0 by at most this many seconds' worth of tokens. Such debt
+ * arises when writes are admitted before earlier ones are counted, for example before the
+ * namespace's first write is executed. */
 #define MOST_DEBT_S 5
 
 #define MOST_PER_S 1000000000u /* Higher rates count as unlimited, which prevents overflow. */
 
-/* Tokens per write. With 1000, each millisecond adds a whole number of tokens (per_s). */
+/* Tokens per write. This scale makes the refill an integer: per_s tokens per millisecond. */
 #define UNIT 1000
 
 struct bucket {
     uint64_t key;   /* Hash of the namespace's name; 0 if the slot is empty. */
-    uint64_t per_s; /* The quota; 0 if it may have been changed or removed. */
+    uint64_t per_s; /* The writes_per_s quota; 0 after forget(), which disables the limit. */
     int64_t level;  /* Tokens available at @filled_ms; negative for a debt. */
     uint64_t filled_ms;
-    int64_t let_in; /* Tokens reserved for writes that this node admitted and has not settled. */
+    int64_t let_in; /* Tokens reserved by rates_admit() and not yet freed by rates_settle(). */
 };
 
 struct rates {
@@ -117,7 +118,7 @@ static void fill(struct bucket *bucket, uint64_t time_ms)
     int64_t capacity = capacity_of(bucket);
     uint64_t passed_ms = time_ms > bucket->filled_ms ? time_ms - bucket->filled_ms : 0;
 
-    /* Any bucket is full after this long, and the cap prevents overflow. */
+    /* Cap the elapsed time to prevent overflow. Any bucket is full after this long anyway. */
     if (passed_ms > (MOST_DEBT_S + 1) * 1000u) {
         passed_ms = (MOST_DEBT_S + 1) * 1000u;
     }
@@ -130,7 +131,8 @@ static void fill(struct bucket *bucket, uint64_t time_ms)
     }
 }
 
-/* A full bucket without pending writes can be dropped: it is recreated, full, on the next write. */
+/* True if @bucket must be kept when the table is rebuilt. A full bucket without reserved tokens
+ * need not be, because the next write recreates it as full. */
 static bool is_needed(struct bucket *bucket, uint64_t time_ms)
 {
     if (bucket->key == 0 || bucket->per_s == 0) {
@@ -165,7 +167,7 @@ static void make_room(struct rates *rates, uint64_t time_ms)
     free(old);
 }
 
-/* --- Counting --- */
+/* --- Counting and admitting writes --- */
 
 static uint64_t cluster_time(struct rates *rates, uint64_t now_ms, uint64_t entry_ms)
 {
@@ -205,8 +207,8 @@ static void count(struct rates *rates, struct slice ns, uint64_t per_s, uint32_t
     unlock(rates);
 }
 
-/* Disable the limit of @ns, whose quota may have changed, so that removing a quota takes effect at
- * once. If it still has one, its next executed write restores the limit. */
+/* Disable the rate limit of @ns, because its quota may have been changed or removed. If the
+ * namespace still has a quota, its next executed write enables the limit again. */
 static void forget(struct rates *rates, struct slice ns)
 {
     if (atomic_load(&rates->n) == 0) {
@@ -251,8 +253,8 @@ uint64_t rates_admit(struct rates *rates, struct slice ns, uint32_t writes, uint
         fill(bucket, now_ms + rates->ahead_ms);
         left = bucket->level - bucket->let_in;
         if (left >= UNIT) {
-            /* One write's worth of tokens admits a command of any size; later commands wait for the
-             * resulting debt. */
+            /* Admit the command if there are tokens for one write, even if it has more writes.
+             * Later commands then wait until the bucket has made up the difference. */
             *ticket = (struct rates_ticket){.key = bucket->key, .writes = writes};
             bucket->let_in += (int64_t)writes * UNIT;
         } else {

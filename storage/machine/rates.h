@@ -2,8 +2,9 @@
  *
  * Every node executes all writes, so it can measure the cluster-wide rate and reject its own
  * clients' excess writes without any message or log entry. Each namespace has a token bucket that
- * holds one second's writes. If several nodes admit writes at once, the bucket goes into debt,
- * which later writes wait for. So the rate holds across the cluster, whichever node is the leader.
+ * holds one second's writes. If several nodes admit writes at once, the bucket's level goes below
+ * 0, and writes are rejected until it has refilled. So the rate holds across the cluster, whichever
+ * node is the leader.
  *
  * Thread-safe. Times are in milliseconds; @now_ms is from the monotonic clock. */
 #ifndef HOLDFAST_STORAGE_RATES_H
@@ -18,9 +19,9 @@ struct rates;
 struct rates *rates_new(void);
 void rates_free(struct rates *rates); /* Accepts NULL. */
 
-/* Return how many writes @command counts as: one per operation that adds data. Deletes, polls and
- * renewals are free, and so is a whole command that ends a task, so that no lease is lost to the
- * limit. Import batches are free too. No side effects. */
+/* Return how many writes @command counts as: one per operation that adds data. Deletes, polls,
+ * renewals and import batches count as 0. So does a whole command that ends a task, so that a
+ * worker cannot lose its lease because of the rate limit. No side effects. */
 uint32_t rates_weigh(const struct command *command);
 
 /* Count @command, which the apply thread is executing. @per_s is its namespace's quota (0 if

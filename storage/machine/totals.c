@@ -73,8 +73,8 @@ static enum status walk_namespaces(struct sum *sum, struct buffer *position)
 
 /* --- Agents --- */
 
-/* Look up and cache a namespace's name. The namespace may be deleted already, because its agents
- * are purged later. */
+/* Look up and cache a namespace's name. A missing namespace is no error and gives an empty name:
+ * the agents of a deleted namespace remain until they are purged. */
 static enum status look_up_namespace(struct sum *sum, uint64_t id)
 {
     enum status status;
@@ -187,7 +187,7 @@ enum status totals_add_up(struct store *store, struct view *view, uint64_t now_m
     return status == STATUS_OK ? walk_all(store, &sum, is_stopping, walk_agents, error) : status;
 }
 
-/* --- The thread --- */
+/* --- The background thread --- */
 
 /* Extrapolates cluster time, because the state's time does not advance while nothing is written. */
 struct clock {

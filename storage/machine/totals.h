@@ -14,7 +14,7 @@ struct totals;
 
 #define TOTALS_NAMED 8u
 
-/* The namespaces in one mode. */
+/* The namespaces that have one namespace_mode, such as read-only. */
 struct totals_mode {
     uint64_t count;
     uint64_t ids[TOTALS_NAMED]; /* Ids of the first few of these namespaces. */

@@ -1,5 +1,6 @@
-/* One job decodes the entry, and submits another job for each session that had no recent append.
- * Errors are ignored: execution decodes and reads the same bytes, and reports them. */
+/* One warmer job decodes the log entry. For each session that the entry appends to, it submits
+ * another job that reads the session, unless the session had a recent append and is thus cached.
+ * Errors are ignored here: execution reads the same bytes later, and reports any error. */
 #include "storage/machine/warm_appends.h"
 
 #include <stdlib.h>

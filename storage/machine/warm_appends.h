@@ -5,7 +5,8 @@
 
 #include "storage/machine/warmer.h"
 
-/* Queue prefetching for @entry, which is copied. Skipped once the state has executed @index. */
+/* Queue prefetching for @entry, the log entry at @index, which is copied. The prefetching is
+ * skipped if the apply thread executes the entry first. */
 void warm_appends(struct warmer *warmer, uint64_t index, struct slice entry);
 
 #endif

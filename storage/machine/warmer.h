@@ -19,11 +19,11 @@
 
 struct warmer;
 
-/* Embedded in the caller's request. */
+/* One prefetch job. The caller embeds it in its own struct. */
 struct warmer_job {
     /* Read the records through @view. Skipped if the warmer closes, or cannot open a view. */
     void (*touch)(struct warmer_job *job, struct view *view);
-    /* Called once afterwards, on the same thread. May free the job. */
+    /* Called once after touch() has run or was skipped, on the same thread. May free the job. */
     void (*on_done)(struct warmer_job *job);
     size_t size_bytes; /* Memory held by the job. */
     /* Private. */
