@@ -21,15 +21,17 @@ enum status draft_attempt_is_over(struct view *view, uint64_t namespace_id, stru
 
     *is_over = false;
     if (view->state->revision <= revision) {
-        return STATUS_OK; /* A draft can arrive before the log entries that it depends on. */
+        /* This node has executed nothing after @revision, so the attempt is not known to be
+         * over. A draft can even arrive before the log entries that it depends on. */
+        return STATUS_OK;
     }
     status = task_read(view->txn, namespace_id, task_id, &task);
     if (status != STATUS_OK) {
         *is_over = status == STATUS_NOT_FOUND;
         return *is_over ? STATUS_OK : status;
     }
-    /* A task that lost its worker is requeued with its epoch unchanged until another worker takes
-     * it, so that case needs its own check. */
+    /* The last condition detects a task that lost its worker. Comparing epochs misses that case,
+     * because such a task is requeued with its epoch unchanged until another worker takes it. */
     *is_over = task.revision > revision && (!task_is_unfinished(&task) || task.epoch != epoch ||
                                             (task.status == TASK_QUEUED && task.holder.size > 0));
     return STATUS_OK;

@@ -19,7 +19,8 @@ MUST_USE enum status draft_attempt_is_over(struct view *view, uint64_t namespace
                                            struct slice task_id, uint64_t epoch, uint64_t revision,
                                            bool *is_over);
 
-/* Check whether an append of this event would be rejected. Sets @result to the reason, or to
+/* Check whether a client may write a draft of @event_id, using an append's checks of
+ * preconditions, session status and event id. Sets @result to the reason for a rejection, or to
  * OUTCOME_OK. */
 MUST_USE enum status draft_check(struct view *view, uint64_t namespace_id,
                                  const struct session_row *session, struct slice event_id,

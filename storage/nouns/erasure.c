@@ -1,8 +1,10 @@
-/* 1. The request writes an erasure record and an entry in the purge queue.
+/* An erasure runs as follows:
+ * 1. The request writes an erasure record and an entry in the purge queue.
  * 2. Each maintenance step continues the scan for the user's records. Tasks and sessions are found
  *    through indexes; schedules and items have none, so all of them are read.
- * 3. The deleted sessions' events and tasks' steps get their own purge entries, with higher
- *    priority. So they are gone by the erasure's next turn, which marks it as finished. */
+ * 3. The events of deleted sessions and the steps of deleted tasks get their own purge entries,
+ *    which maintenance handles first. So when erasure_purge() is next called after the scan, they
+ *    are gone, and it marks the erasure as finished. */
 #include "storage/nouns/erasure.h"
 
 #include <inttypes.h>
@@ -21,8 +23,8 @@
 #include "storage/tasks/life.h"
 #include "storage/tasks/schedule.h"
 
-/* Reading a record without deleting it costs 1/LOOKS_PER_RECORD of a budget unit, and that much
- * again for each LOOK_BYTES of its size. */
+/* A maintenance step has a budget of records. Reading a schedule or an item counts as
+ * 1/LOOKS_PER_RECORD of a record, and that much again for each LOOK_BYTES of its size. */
 #define LOOKS_PER_RECORD 4u
 #define LOOK_BYTES       8192u
 
@@ -117,7 +119,7 @@ enum status execute_user_erase(struct execution *execution, const struct operati
         status = import_discard(execution, execution->ns.id, IMPORT_DISCARDED_BY_ERASURE);
     }
     execution->took_revision = true;
-    /* Omit the user id, because the response may be stored for a day. */
+    /* Omit the user id from the response, which may be kept for a day under an idempotency key. */
     row.user_id = slice_of(NULL, 0);
     buffer_clear(&execution->row);
     erasure_row_encode(&row, &execution->row);
@@ -127,7 +129,7 @@ enum status execute_user_erase(struct execution *execution, const struct operati
     return status;
 }
 
-/* --- The stages --- */
+/* --- The stages of the scan, one per kind of object --- */
 
 struct walk {
     struct execution *execution;
@@ -258,7 +260,7 @@ static enum status run_stage(struct walk *walk)
         if (status == STATUS_OK) {
             CHECK(found.size < sizeof at->data);
             memcpy(at->data, found.data, found.size);
-            at->data[found.size] = 0; /* The smallest key after @found. */
+            at->data[found.size] = 0; /* Resume at the smallest key after @found. */
             at->size = found.size + 1;
             walk->row->position = key_slice(at);
             status = take(walk, found, payload);
@@ -280,7 +282,7 @@ static enum status run_stages(struct walk *walk)
             status = STATUS_OK;
         }
     }
-    spend(walk, 1); /* Charge for writing the erasure's row. */
+    spend(walk, 1); /* Writing the erasure's row counts against the budget too. */
     return status == STATUS_OK ? write_row(walk->execution, walk->row) : status;
 }
 
@@ -318,7 +320,8 @@ enum status erasure_purge(struct execution *execution, const struct purge *purge
 
     *done = status == STATUS_NOT_FOUND;
     if (status != STATUS_OK) {
-        return *done ? STATUS_OK : status; /* The namespace was deleted. */
+        /* If the namespace was deleted, the erasure has nothing left to do. */
+        return *done ? STATUS_OK : status;
     }
     status = erasure_read(execution->txn, execution->ns.id, purge->id, &row);
     if (status != STATUS_OK) {

@@ -10,16 +10,18 @@
 #include "storage/state/view.h"
 
 /* The time by which the nodes' state, logs and journals hold no trace of the user; 0 if the purge
- * has not finished. Stored responses and session tombstones are kept for a day, logs and journals
- * for less (LIMIT_LOG_AGE_MS). The extra minute allows for maintenance. */
+ * has not finished. It is a day after the purge, because stored responses and session tombstones
+ * are kept that long; logs and journals are kept for less (LIMIT_LOG_AGE_MS). The extra minute
+ * gives maintenance time to remove the expired records. */
 static inline uint64_t erasure_traces_until_ms(const struct erasure_row *row)
 {
     return row->purged_at_ms == 0 ? 0 : row->purged_at_ms + LIMIT_IDEMPOTENCY_MS + 60000;
 }
 
-/* Hash a user id to a number from 1 to ERASURE_HASHES - 1, which lets a restore rule out that it
- * contains an erased user. The hash is deliberately short, so that many ids share each value. It is
- * stored: never change the function. */
+/* Hash a user id to a number from 1 to ERASURE_HASHES - 1. A finished erasure keeps only this
+ * hash. If no user in a restored file has the same hash, the restore cannot undo the erasure. The
+ * hash is deliberately short, so that it does not identify the user. It is stored: never change
+ * it. */
 #define ERASURE_HASHES 65536u
 uint64_t erasure_hash_user(struct slice user_id);
 

@@ -24,7 +24,8 @@ static enum status check_session(struct execution *execution, struct slice id, u
     return status;
 }
 
-/* Check the request's epoch against the session of every new task that has one. */
+/* Check the request's epoch against the session of every new task that has one. If no task has a
+ * session, the epoch must be 0. */
 static enum status check_new_tasks(struct execution *execution, const struct operation *operation,
                                    struct operation_result *result)
 {
@@ -95,7 +96,8 @@ enum status fence_check_skipped(struct execution *execution, const struct operat
                                 struct operation_result *result)
 {
     const struct preconditions *given = &operation->preconditions;
-    /* Another user's session is also reported as missing, and its epoch must not be revealed. */
+    /* A session that was reported as missing is checked as having epoch 0, without reading it.
+     * It may belong to another user, and its real epoch must not be revealed. */
     bool is_missing = result->outcome == OUTCOME_NOT_FOUND || result->outcome == OUTCOME_DELETED;
 
     if (names_task_epoch(operation->kind) && !(is_missing && operation->task.epoch == 0)) {

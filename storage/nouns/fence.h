@@ -1,6 +1,6 @@
-/* Epoch (fencing token) checks that go beyond the document that an operation changes: the epoch of
- * a task or of a task's session, and the epochs of an operation that would be skipped. Apply thread
- * only. */
+/* Epoch (fencing token) checks in addition to preconditions_hold(), which checks only the epoch
+ * of the document being changed. These cover the epoch of a task, the epoch of a task's session,
+ * and the epochs of an optional operation that is about to be skipped. Apply thread only. */
 #ifndef HOLDFAST_STORAGE_FENCE_H
 #define HOLDFAST_STORAGE_FENCE_H
 

@@ -112,7 +112,7 @@ enum status view_issuers(struct view *view, enum list_order order, struct buffer
     return view_walk_page(view, &walk, position);
 }
 
-/* --- Detecting another entry with the same issuer and audience --- */
+/* --- Detecting another issuer entry with the same "iss" value and audience --- */
 
 struct search {
     const struct issuer_row *row;
@@ -176,7 +176,8 @@ static enum status write_summary(struct execution *execution, uint64_t count)
     return txn_put(execution->txn, key_slice(&key), buffer_slice(&execution->scratch));
 }
 
-/* @row may borrow from the transaction. */
+/* Write the issuer's row, and the summary record with @count. @row may borrow from the
+ * transaction. */
 static enum status write_row(struct execution *execution, const struct issuer_row *row,
                              uint64_t count)
 {
@@ -244,7 +245,7 @@ static void change_row(const struct execution *execution, const struct issuer_op
     change_text(&given->rights, is_put, none, &row->rights);
     change_text(&given->origins, is_put, none, &row->origins);
     change_text(&given->audience_claim, is_put, none, &row->audience_claim);
-    /* Setting keys without a URL clears the old URL, so that a refresh cannot overwrite them. */
+    /* Setting keys without a URL clears the old URL, so that a refresh cannot replace the keys. */
     change_text(&given->keys_url, given->keys.kind == FIELD_SET, none, &row->keys_url);
 }
 

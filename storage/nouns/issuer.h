@@ -1,21 +1,22 @@
 /* Issuers: the providers whose JSON Web Tokens authenticate users, and the rights of those users.
  *
- * No such token is accepted until an admin has created an entry for its issuer. No two entries may
- * have the same issuer and the same audience in the same claim. */
+ * No such token is accepted until an admin has created an entry for its issuer. Two entries with
+ * the same "iss" value and the same audience claim must not have an audience in common. */
 #ifndef HOLDFAST_STORAGE_ISSUER_H
 #define HOLDFAST_STORAGE_ISSUER_H
 
 #include "storage/state/execution.h"
 #include "storage/state/view.h"
 
-#define ISSUER_SUBJECT  "sub"     /* Default claim for the user id. */
-#define ISSUER_AUDIENCE "aud"     /* Default claim for the audience. */
-#define ISSUER_QUOTA    "issuers" /* Name of LIMIT_ISSUERS in OUTCOME_QUOTA_EXCEEDED. */
+#define ISSUER_SUBJECT  "sub" /* Default claim for the user id. */
+#define ISSUER_AUDIENCE "aud" /* Default claim for the audience. */
+/* The quota name that OUTCOME_QUOTA_EXCEEDED reports when LIMIT_ISSUERS is reached. */
+#define ISSUER_QUOTA "issuers"
 
 struct issuer_row {
     struct slice name;     /* Same syntax as a namespace name. */
     struct slice issuer;   /* The "iss" claim of its tokens. */
-    struct slice audience; /* A token must match one of these; see issuer_next_audience(). */
+    struct slice audience; /* The accepted audiences; see issuer_next_audience(). */
     struct slice subject;  /* Name of the claim that holds the user id. */
     struct slice keys;     /* A JWK set, as the JSON text that was submitted. */
     struct slice rights;   /* Space-separated; see rights.h. */

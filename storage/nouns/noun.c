@@ -16,8 +16,8 @@
 #include "storage/tasks/steps/children.h"
 #include "storage/tasks/steps/step.h"
 
-/* Every node purges a deleted namespace in this order, so only append to this table; never reorder
- * it. */
+/* A deleted namespace's records are purged in the order of this table, which must be the same on
+ * all nodes and versions. So only append to the table; never reorder it. */
 static const struct noun nouns[] = {
     {
         .name = "item",

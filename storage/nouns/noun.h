@@ -17,9 +17,9 @@ struct noun {
     const char *name;
     enum key_kind key;
 
-    /* @due is the noun's kind in the expiry queue, or 0 if it never expires.
-     * If @is_counted, @expire updates the namespace's counters, so @abandon is called instead once
-     * the namespace is deleted. */
+    /* @due is the noun's kind in the expiry queue, or 0 if it never expires. @is_counted means
+     * that @expire updates the namespace's counters. A deleted namespace has none, so for its
+     * records @abandon is then called instead of @expire. */
     enum due_kind due;
     bool is_counted;
     enum status (*expire)(struct execution *execution, uint64_t namespace_id, struct slice name,

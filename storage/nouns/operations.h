@@ -1,5 +1,5 @@
-/* The functions that execute operations on items, sessions, events, namespaces, tokens, issuers and
- * members. Apply thread only. */
+/* Declares the functions that execute the operations of NOUN_OPERATION_LIST, such as those on
+ * items, sessions, namespaces and members. Apply thread only. */
 #ifndef HOLDFAST_STORAGE_NOUNS_OPERATIONS_H
 #define HOLDFAST_STORAGE_NOUNS_OPERATIONS_H
 

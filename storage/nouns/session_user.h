@@ -1,5 +1,5 @@
-/* Enforces session ownership. Requests from users who may access only their own sessions carry the
- * user id as a precondition. */
+/* Keeps users out of other users' sessions. If a user may access only their own sessions, each
+ * of their operations carries the user id as a precondition, which is checked here. */
 #ifndef HOLDFAST_STORAGE_SESSION_USER_H
 #define HOLDFAST_STORAGE_SESSION_USER_H
 

@@ -8,7 +8,7 @@
 #include "storage/state/expiry.h"
 #include "storage/state/view_walk.h"
 
-/* --- The row --- */
+/* --- Encoding and decoding a token's row --- */
 
 /* The stored form of a token_row. */
 struct token_record {
@@ -170,7 +170,7 @@ static enum status remove_hashes(struct txn *txn, const struct token_row *row)
     return status;
 }
 
-/* @row may borrow from the transaction. */
+/* Delete the token, its hash records and its expiry entry. @row may borrow from the transaction. */
 static enum status remove_row(struct txn *txn, const struct token_row *row)
 {
     struct key key = key_token(row->name);
@@ -227,7 +227,8 @@ static enum status find(struct execution *execution, struct slice name, struct f
 {
     enum status status = read_row(execution->txn, name, &found->row);
 
-    found->row.name = name; /* The stored name may be invalidated by a later write. */
+    /* Use the caller's copy of the name: a later write may invalidate the stored one. */
+    found->row.name = name;
     found->is_stored = status == STATUS_OK;
     found->is_live =
         found->is_stored && !expiry_has_passed(found->row.expires_at_ms, execution->now_ms);
@@ -251,8 +252,8 @@ static bool find_for(struct execution *execution, const struct operation *operat
                               0, result);
 }
 
-/* Set *@is_taken if another live token has one of the secrets of @row. An expired token that has
- * one is deleted instead. */
+/* Set *@is_taken if another unexpired token has one of the secrets of @row. If that other token
+ * has expired, delete it, so that its secret can be reused. */
 static enum status claim_hashes(struct execution *execution, const struct token_row *row,
                                 bool *is_taken)
 {

@@ -10,7 +10,8 @@
 
 struct tombstone {
     uint64_t deleted_at_ms;
-    uint64_t user_hash; /* A hash, because the user id must not survive an erasure. 0 if unknown. */
+    /* Hash of the session's user id; 0 if unknown. The id itself must not survive an erasure. */
+    uint64_t user_hash;
     struct slice deleted_by;
 };
 

@@ -6,12 +6,12 @@
 #include "storage/schema/import/record.h"
 #include "storage/state/execution.h"
 
-/* When a session was deleted, and by whom. All zeros if the session's user was not recorded, as
- * below FEATURE_LEVEL_USER_PRIVACY: every user can see such a tombstone, so it reveals no
- * details. */
+/* When a session was deleted, and by whom. All zeros if the tombstone does not record the
+ * session's user, as at feature levels before FEATURE_LEVEL_USER_PRIVACY. Every user can see such a
+ * tombstone, so these details are withheld. */
 struct session_deletion {
     uint64_t at_ms;
-    struct slice by; /* A token, an issuer or "(erasure)"; empty if unknown. */
+    struct slice by; /* The name of a token or an issuer, or "(erasure)"; empty if unknown. */
 };
 
 /* Decode a tombstone, even an expired one. @deleted borrows from @key and @payload. Errors:
@@ -20,8 +20,8 @@ MUST_USE enum status tombstone_decode(struct slice key, struct slice payload,
                                       struct import_deleted_session *deleted);
 
 /* Returns STATUS_OK if the session @id was deleted less than a day ago and belonged to @user_id,
- * and STATUS_NOT_FOUND otherwise. A session deleted below FEATURE_LEVEL_USER_PRIVACY matches every
- * user. */
+ * and STATUS_NOT_FOUND otherwise. A tombstone that records no user, as at feature levels before
+ * FEATURE_LEVEL_USER_PRIVACY, matches every user. */
 MUST_USE enum status tombstone_find_own(struct txn *txn, uint64_t namespace_id, struct slice id,
                                         struct slice user_id, uint64_t now_ms);
 
