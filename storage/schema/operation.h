@@ -169,7 +169,7 @@ struct new_event {
     struct slice id; /* May be empty. In one append, either all events have an id or none has. */
     struct slice type;
     struct slice data; /* JSON, or compressed frames (storage/state/event_frames.h). */
-    /* Size and new_event_hash() of the data before compression; 0 if it is not compressed. */
+    /* The data's size and the event's new_event_hash() before compression; 0 if not compressed. */
     uint32_t plain_bytes;
     uint64_t plain_hash[2];
 };
@@ -196,7 +196,8 @@ struct session_operation {
 struct append_operation {
     struct slice session_id;
     uint32_t n_events;
-    struct new_event *events; /* Owned by the creator of this struct; see command_close(). */
+    /* Freed by command_close() if the command was decoded, otherwise by the code that built it. */
+    struct new_event *events;
     bool has_expected_seq;
     uint64_t expected_seq;
     bool has_truncate_after;
@@ -208,7 +209,8 @@ struct append_operation {
 
 struct trim_operation {
     struct slice session_id;
-    bool is_rewind; /* True for ?after_seq=, false for ?before_seq=. */
+    /* True to delete the events after @seq (?after_seq=), false for those before (?before_seq=). */
+    bool is_rewind;
     uint64_t seq;
     bool has_expected_seq;
     uint64_t expected_seq;
@@ -265,8 +267,8 @@ struct erasure_operation {
     struct slice user_id;
 };
 
-/* A PUT that creates a token has rights and hashes. PATCH leaves absent fields unchanged,
- * including the expiry time if ttl is absent. */
+/* Fields of the token operations. A PUT that creates a token has rights and hashes. PATCH leaves
+ * absent fields unchanged; if ttl is absent, the expiry time stays as it is. */
 struct token_operation {
     struct slice name;
     struct text_field rights; /* As in rights.h: "write:shop monitor". */
@@ -287,7 +289,7 @@ struct issuer_operation {
     struct text_field keys_url; /* Setting keys without keys_url clears the stored URL. */
 };
 
-/* Separates the audiences of an issuer, which have no control characters. */
+/* Separates the audiences of an issuer. An audience cannot contain control characters. */
 #define ISSUER_AUDIENCE_SEPARATOR '\n'
 
 /* Expire or purge up to @max_records records that are due at the log entry's time. */

@@ -1,4 +1,6 @@
-/*   preconditions  u8 kind of If-Match [| 128], [u8 tags, u64 each], u8 kind of If-None-Match,
+/* The encodings that several operations share ("bytes" is a u32 size followed by the data):
+ *
+ *   preconditions  u8 kind of If-Match [| 128], [u8 tags, u64 each], u8 kind of If-None-Match,
  *                  [u8 tags, u64 each], [u64 epoch, if flag 128],
  *                  [bytes task, u64 epoch, if flag 64], [bytes session, bytes user, if flag 32]
  *   ttl            u8 kind, [u64 ms]
@@ -95,7 +97,7 @@ static bool get_bool(struct decoder *decoder, const char *refusal)
     return decoder_get_known(decoder, 2, refusal) == 1;
 }
 
-/* --- Fields that several bodies share --------------------------------------------------------- */
+/* --- Fields that several operations share ----------------------------------------------------- */
 
 static void put_tags(struct buffer *buffer, const struct condition *condition)
 {
@@ -293,7 +295,7 @@ static void get_item(struct decoder *decoder, struct operation *operation)
     get_item_limited(decoder, LIMIT_ITEM_BYTES, &operation->item);
 }
 
-/* The item size limit applies to the patched item, not to the patch itself. */
+/* Allow a patch of up to LIMIT_COMMAND_BYTES: the item size limit applies to the patched item. */
 static void get_item_patch(struct decoder *decoder, struct operation *operation)
 {
     get_item_limited(decoder, LIMIT_COMMAND_BYTES, &operation->item);
@@ -600,7 +602,7 @@ static void get_namespace(struct decoder *decoder, struct operation *operation)
 
 const struct operation_body operation_body_namespace = {put_namespace, get_namespace, NULL};
 
-/* --- Tokens ----------------------------------------------------------------------------------- */
+/* --- Tokens and issuers ----------------------------------------------------------------------- */
 
 static void put_token(struct buffer *buffer, const struct operation *operation)
 {
@@ -619,8 +621,8 @@ static bool are_hashes(struct slice hashes)
             memcmp(hashes.data, hashes.data + TOKEN_HASH_BYTES, TOKEN_HASH_BYTES) != 0);
 }
 
-/* Checks only the length and UTF-8. Rights added by a newer version are harmless, because this
- * version ignores rights that it does not know. */
+/* Read a list of rights, checking only its length and UTF-8. Rights added by a newer version are
+ * harmless, because this version ignores rights that it does not know. */
 static void get_words(struct decoder *decoder, size_t limit, struct text_field *words)
 {
     get_text(decoder, words);

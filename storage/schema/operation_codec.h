@@ -11,8 +11,9 @@
 
 struct decoder {
     struct wire_reader reader;
-    enum status status;  /* Set with @refusal: STATUS_CORRUPT or STATUS_UNSUPPORTED. */
-    const char *refusal; /* First validation error, or NULL. Size errors are in @reader. */
+    enum status status; /* Set with @refusal: STATUS_CORRUPT or STATUS_UNSUPPORTED. */
+    /* The first validation error, or NULL. Truncated input sets only reader.failed. */
+    const char *refusal;
 };
 
 /* Mark the input as invalid. Only the first error is recorded. */

@@ -7,7 +7,8 @@
 #include "storage/schema/rows.h"
 
 #define ORIGIN_STEPS_PER_S (1ull << 20)
-/* The limit for origin_time_steps(). Leaves room for 2^50 further revisions below 2^53. */
+/* Upper limit of origin_time_steps(). It leaves room for 2^50 further revisions before they
+ * reach 2^53, above which JavaScript loses precision. */
 #define ORIGIN_MOST_STEPS ((1ull << 53) - (1ull << 50))
 
 /* Convert @time_ms to units of 2^-20 s since 1970. No cluster makes 2^20 changes per second, so
@@ -18,7 +19,8 @@ uint64_t origin_time_steps(uint64_t time_ms);
 /* Read the origin record. @row is zeroed if the state was created by this cluster. */
 MUST_USE enum status origin_read(struct txn *txn, struct origin_row *row);
 
-/* Set *@epoch to 0 if it predates a restore, like execution_current_epoch(). */
+/* Set *@epoch to 0 if it was issued before a restore, which invalidates all epochs. This is
+ * execution_current_epoch() for callers that have only a transaction. */
 MUST_USE enum status origin_current_epoch(struct txn *txn, uint64_t *epoch);
 
 #endif

@@ -18,7 +18,7 @@ enum condition_kind { CONDITION_NONE = 0, CONDITION_ANY = 1, CONDITION_TAGS = 2 
 struct condition {
     enum condition_kind kind;
     uint32_t n_tags;           /* With CONDITION_TAGS: 1 to LIMIT_TAGS. */
-    uint64_t tags[LIMIT_TAGS]; /* Revisions. */
+    uint64_t tags[LIMIT_TAGS]; /* The ETags to match, each a revision. */
 };
 
 /* The feature level that added epoch and session-user preconditions (feature.h). */
@@ -29,7 +29,8 @@ struct preconditions {
     struct condition if_none_match;
     bool has_epoch;
     uint64_t epoch;
-    /* If not empty, this task must be unfinished and have @task_epoch, whatever is written. */
+    /* If not empty, this task must be unfinished and have @task_epoch. The operation itself may
+     * write any object, not only that task. */
     struct slice task_id;
     uint64_t task_epoch;
     /* If not empty, this session must belong to @session_user or not exist. This is checked

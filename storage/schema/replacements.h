@@ -1,5 +1,6 @@
-/* How many members were replaced because their state was damaged. Such a member may have written
- * wrong rows to the mirror. The record is a u64, and is missing while the count is 0. */
+/* Counts the members whose state was replaced because it was damaged. Such a member may have
+ * written wrong rows to the PostgreSQL mirror, so the mirror copies all data again when the count
+ * rises. The record is a u64, and is missing while the count is 0. */
 #ifndef HOLDFAST_STORAGE_REPLACEMENTS_H
 #define HOLDFAST_STORAGE_REPLACEMENTS_H
 

@@ -19,7 +19,7 @@
 
 #define RIGHTS_BYTES 4096u /* Maximum length of the rights list of a token or an issuer. */
 
-#define TOKEN_ANONYMOUS  "anonymous" /* The entry for requests without a token. */
+#define TOKEN_ANONYMOUS  "anonymous" /* Name of the token entry for requests without a token. */
 #define TOKEN_HASH_BYTES 32u         /* Size of the SHA-256 hash of a secret. */
 
 /* The right that a request needs. 0 is never granted, so a request whose right is unset is
@@ -55,8 +55,8 @@ bool rights_include_own(struct slice rights, enum right needed, struct slice ns)
 /* True if @rights contain read-own for any namespace. */
 bool rights_name_read_own(struct slice rights);
 
-/* Check that @text is a single valid right for a token, or for users (which also allows own:,
- * read-own: and {sub}). Returns STATUS_INVALID with a message otherwise. */
+/* Check that @text is a single valid right; otherwise return STATUS_INVALID with a message. Only
+ * rights_check_for_users() accepts own:, read-own: and {sub}. */
 MUST_USE enum status rights_check(struct slice text, struct error *error);
 MUST_USE enum status rights_check_for_users(struct slice text, struct error *error);
 
