@@ -17,9 +17,12 @@ enum import_mode {
 struct import_begin_operation {
     struct slice name;
     enum import_mode mode;
-    bool is_paused;   /* Import agents and schedules as paused. */
-    bool with_erased; /* Proceed even if users were erased after the export, and may reappear. */
-    /* The file lacks this cluster's id: create and replace make the revision jump. */
+    bool is_paused; /* Import agents and schedules as paused. */
+    /* Import even if that may restore the data of users who were erased after the export. */
+    bool with_erased;
+    /* The file's header has no cluster id, or that of another cluster. A create or replace
+     * import then raises this cluster's revision with execution_jump(), so that ETags cannot
+     * repeat. */
     bool is_foreign;
     /* The remaining fields come from the file's header, and are zero or empty if it omits them. */
     bool is_read_only;

@@ -1,4 +1,4 @@
-/* Encoding of one record: u8 kind, bytes fields (row_format.h). */
+/* A record is encoded as a u8 kind, a u32 size, and the fields of that kind (row_format.h). */
 #include "storage/schema/import/record.h"
 
 #include "base/core/wire.h"
@@ -156,7 +156,7 @@ static const struct row_field answer_fields[] = {
     ROW_FIELD(import_record, answer.stored),
 };
 
-/* --- Limits and grammar --- */
+/* --- Validating records against limits.h and grammar.h --- */
 
 static bool is_optional_id(struct slice id)
 {

@@ -26,7 +26,8 @@ enum import_kind {
 };
 #define IMPORT_KINDS (IMPORT_STEP + 1)
 
-/* The position of @kind in the order of an export. Steps are interleaved with tasks. */
+/* The position of @kind in the order of an export. IMPORT_STEP ranks like IMPORT_TASK, because
+ * each task is directly followed by its steps. */
 static inline enum import_kind import_kind_rank(enum import_kind kind)
 {
     return kind == IMPORT_STEP ? IMPORT_TASK : kind;
@@ -35,13 +36,14 @@ static inline enum import_kind import_kind_rank(enum import_kind kind)
 struct import_event {
     struct slice session_id;
     struct event_row row;
-    /* Size and hash before compression, as in struct new_event. Only the api thread sets them. */
+    /* Size and hash before compression, as in struct new_event. They are not in the file: the
+     * api thread sets them when it compresses the data. */
     uint64_t plain_bytes;
     uint64_t plain_hash[2];
 };
 
-/* A stored event id (storage/state/event_id.h). If its event still exists, this record follows
- * the event's record. */
+/* A stored event id (storage/state/event_id.h). If its event still exists, the event must be
+ * imported before this record. */
 struct import_event_id {
     struct slice session_id;
     struct slice id;
@@ -55,7 +57,8 @@ struct import_event_id {
 
 struct import_task {
     struct task_row row;
-    struct slice texts[TASK_TEXTS]; /* Payload etc. in their stored form; empty means null. */
+    /* Payload, progress, result and attempts, in their stored form; empty means null. */
+    struct slice texts[TASK_TEXTS];
 };
 
 struct import_step {

@@ -31,7 +31,8 @@ struct import_row {
     enum import_mode mode;
     enum import_status status;
     uint64_t next_batch;
-    /* Record counts. If a session is skipped, its events and event ids move to @skipped. */
+    /* Numbers of imported and skipped records. If a session is skipped, its events and event
+     * ids, which were imported before it, are recounted as skipped. */
     uint64_t imported;
     uint64_t skipped;
     struct slice last_skipped; /* Records skipped in the last batch; see import_skipped_next(). */
@@ -41,12 +42,14 @@ struct import_row {
     /* The remaining fields are internal to execution. */
     bool is_paused;
     bool is_gapless; /* Event numbers continue from those in the file, without a gap. */
-    /* An imported erasure has restarted, and would miss later objects. */
+    /* An unfinished erasure was imported and is running again. Objects imported after it could
+     * escape it, so their kinds are now rejected. */
     bool is_erasing;
     uint64_t spare_erasure_id; /* Next id to try, counting down, if an erasure needs a free id. */
     uint64_t quotas[QUOTAS];   /* The quotas that IMPORT_END will set. */
-    /* The event log being imported, whose session record has not arrived yet. Only id, object_id
-     * and the log fields are used. object_id is 0 if there is no such log. */
+    /* The session whose events are being imported; its own record comes after them. Only id,
+     * object_id and the fields that describe the event log are used. object_id is 0 if there is no
+     * such session. */
     struct session_row log;
     uint64_t log_records;     /* Number of event and event id records imported into @log. */
     uint64_t log_highest_seq; /* Highest seq that the event id records of @log refer to. */
@@ -60,7 +63,8 @@ struct import_skipped {
 };
 
 void import_skipped_add(struct buffer *list, const struct import_skipped *skipped);
-/* Read the next entry; false after the last one. @walk starts as row->last_skipped. */
+/* Read the next skipped record from @walk, and advance @walk; false after the last one.
+ * Initialize @walk to row->last_skipped. */
 bool import_skipped_next(struct slice *walk, struct import_skipped *skipped);
 
 /* The names that the API uses for these enum values. */
