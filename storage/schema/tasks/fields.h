@@ -64,17 +64,19 @@ struct poll_operation {
     uint64_t epoch;
     uint32_t take;
     uint32_t n_held;
-    struct held_task *held; /* Owned by the creator of this struct; see command_close(). */
+    /* Freed by command_close() if the command was decoded, otherwise by the code that built it. */
+    struct held_task *held;
     uint32_t n_done;
-    struct task_operation *done; /* Tasks to complete (id, epoch, value). Owned like @held. */
+    struct task_operation *done; /* Tasks to complete (id, epoch, value). Freed like @held. */
 };
 
-/* Ends the leases with these instance epochs, which the leader of @term found expired. Has no
- * effect in a log entry of another term: a deposed leader's command may be resubmitted to the new
- * leader, which may have received renewals since. */
+/* Ends the leases with these instance epochs, which the leader of @term found expired. The
+ * operation has no effect in a log entry of another term. It may have been resubmitted to a new
+ * leader, and that leader may have received renewals of these leases. */
 struct leases_operation {
     uint32_t n_epochs;
-    uint64_t *epochs; /* Owned by the creator of this struct; see command_close(). */
+    /* Freed by command_close() if the command was decoded, otherwise by the code that built it. */
+    uint64_t *epochs;
     uint64_t term;
 };
 
@@ -100,7 +102,9 @@ struct bulk_operation {
     struct slice type;     /* Task type for CANCEL, otherwise error type. Empty matches null. */
     uint64_t max_revision; /* Tasks that changed after this revision are skipped. */
     uint64_t from;         /* The object id at which to continue. */
-    uint64_t imported_revision; /* The namespace's imported_revision when @from was issued. */
+    /* The namespace's imported_revision when @from was issued. If it has changed, @from is
+     * rejected, because an import assigns new object ids. */
+    uint64_t imported_revision;
 };
 
 /* What to do with a new task if its lane has an unfinished task. Stored in the log: never change
@@ -122,7 +126,7 @@ struct new_task {
     struct slice id;
     struct slice agent_id;
     struct slice type;       /* Empty means null, here and in the next four fields. */
-    struct slice session_id; /* Used to filter tasks. */
+    struct slice session_id; /* The task's session, by which tasks can be listed. */
     struct slice user_id;
     struct slice lane;
     struct slice blocks;
@@ -131,7 +135,7 @@ struct new_task {
     uint64_t parallel;
     uint64_t priority;
     uint64_t delay_ms;
-    uint64_t run_at_ms; /* The task starts only after both delay_ms and run_at_ms. */
+    uint64_t run_at_ms; /* Earliest start. If delay_ms is also set, the later time applies. */
     uint64_t max_attempts;
     uint64_t backoff_ms;
     uint64_t timeout_ms; /* 0 if there is no timeout. */
@@ -147,7 +151,8 @@ MUST_USE enum status new_task_decode(struct slice bytes, struct new_task *task);
 
 struct tasks_operation {
     uint32_t n_tasks;
-    struct new_task *tasks; /* Owned by the creator of this struct; see command_close(). */
+    /* Freed by command_close() if the command was decoded, otherwise by the code that built it. */
+    struct new_task *tasks;
 };
 
 /* An instance claims a session, or releases it. RELEASE uses only session_id and epoch. */
@@ -156,7 +161,8 @@ struct claim_operation {
     struct slice agent_id;
     struct slice instance_id;
     uint64_t holder_epoch; /* The epoch of the claiming instance's registration. */
-    bool has_takeover;     /* Take the session from a live owner if its epoch equals @takeover. */
+    /* Take the session even from a live owner, provided that the session's epoch is @takeover. */
+    bool has_takeover;
     uint64_t takeover;
     uint64_t epoch;
 };
@@ -169,7 +175,8 @@ struct schedule_operation {
     struct slice time_zone; /* Empty if omitted. */
     bool has_paused;
     bool is_paused;
-    struct slice task; /* Output of new_task_encode(), whose id is ignored; empty if omitted. */
+    /* The task template, encoded by new_task_encode(); empty if omitted. Its id is ignored. */
+    struct slice task;
 };
 
 /* Sets a schedule's next run time, and creates its task if a run is due. Has no effect unless
@@ -184,7 +191,8 @@ struct schedule_run {
 
 struct runs_operation {
     uint32_t n_runs;
-    struct schedule_run *runs; /* Owned by the creator of this struct; see command_close(). */
+    /* Freed by command_close() if the command was decoded, otherwise by the code that built it. */
+    struct schedule_run *runs;
 };
 
 #endif

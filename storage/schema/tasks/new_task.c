@@ -89,7 +89,7 @@ static bool is_valid(const struct task_field *field, const void *value)
     case TASK_FORM_JSON:
         return text->size <= field->most;
     case TASK_FORM_WORD:
-        return true; /* Decoders check enums, because a newer version may add values. */
+        return true; /* Checked by the decoder, which reports unknown values as unsupported. */
     default:
         return *number == field->otherwise || (*number >= field->least && *number <= field->most);
     }
@@ -115,7 +115,8 @@ bool task_row_has_valid_fields(const struct task_row *row)
 
 /* --- Encoding for the log and for schedules --- */
 
-/* Flags ORed into when_busy. If set, max_backoff_ms and parent are appended, in this order. */
+/* Flags ORed into the when_busy byte. Each says that its field is appended, max_backoff_ms
+ * first. */
 #define HAS_MAX_BACKOFF 128U
 #define HAS_PARENT      64U
 

@@ -1,6 +1,6 @@
 /* A table of the fields with which a task is created.
  *
- * Requests, responses, schedules, "replace", exports and imports are driven by this table. The
+ * The table drives requests, responses, schedules, when_busy "replace", exports and imports. The
  * stored formats have their own field lists, because their order must never change.
  * storage/tasks/README.md explains how to add a field. Pure, any thread. */
 #ifndef HOLDFAST_STORAGE_TASKS_NEW_TASK_H
@@ -41,9 +41,11 @@ struct task_field {
     uint64_t most;
     uint64_t otherwise;       /* Default value of a numeric field. */
     const char *const *words; /* NULL-terminated enum names; the first is the default. */
-    const char *not_below;    /* An earlier field that a request must not set above this one. */
-    unsigned level;           /* The feature level that a value other than null requires. */
-    unsigned shown_level;     /* Responses include the field from this feature level on. */
+    /* If not NULL, the name of an earlier field. In a request, this field must not be less than
+     * that one. */
+    const char *not_below;
+    unsigned level;       /* The feature level that a value other than null requires. */
+    unsigned shown_level; /* Responses include the field from this feature level on. */
 };
 
 #define TASK_MAX_FIELDS 24
@@ -60,8 +62,9 @@ bool task_field_is_set(const struct task_field *field, const void *value);
 /* Copy to @row the fields that have all of @flags. */
 void new_task_copy(const struct new_task *task, unsigned flags, struct task_row *row);
 
-/* Returns "blocks" or "lane" if a child task has that field, which is forbidden; otherwise NULL.
- * In a lane, a child could deadlock with an ancestor that waits for it. */
+/* A task with a parent must not have "blocks" or "lane". Returns the name of the offending
+ * field, or NULL. Lanes are forbidden because a child could deadlock with an ancestor that waits
+ * for it. */
 const char *task_child_conflict(struct slice parent, struct slice blocks, struct slice lane);
 
 /* True if the fields of @row that task_fields describes are valid. */

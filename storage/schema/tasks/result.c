@@ -1,4 +1,6 @@
-/*   polled    u8 kind, bytes id, [bytes row, bytes payload, bytes progress]
+/* The encoding of one entry in the result of a poll, and of task creation:
+ *
+ *   polled    u8 kind, bytes id, [bytes row, bytes payload, bytes progress]
  *   created   u8 duplicate, bytes row
  *
  * The fields in brackets are present only for POLLED_TASK. */

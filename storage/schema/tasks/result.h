@@ -24,7 +24,8 @@ struct polled {
 };
 
 void polled_add(struct buffer *list, const struct polled *polled);
-/* Read the next entry of a ROW_POLLED result; false after the last. @walk starts as the row. */
+/* Read the next entry from @walk, and advance @walk; false after the last one. Initialize @walk
+ * to the row of a ROW_POLLED result. */
 bool polled_next(struct slice *walk, struct polled *polled);
 
 /* Why a task epoch was rejected. The reason's name is the text of an OUTCOME_FENCED result. */
@@ -48,7 +49,7 @@ const char *fence_reason_name(enum fence_reason reason);
  * result.number. */
 enum busy_cause {
     BUSY_LANE = 0,   /* The named task is unfinished, and in the new task's lane. */
-    BUSY_BLOCKED = 1 /* The new task would block the named task, but that may have started. */
+    BUSY_BLOCKED = 1 /* The new task would block the named task, which may have started. */
 };
 
 struct created_task {
@@ -57,7 +58,8 @@ struct created_task {
 };
 
 void created_add(struct buffer *list, const struct created_task *created);
-/* Read the next entry of a ROW_TASKS result; false after the last. @walk starts as the row. */
+/* Read the next entry from @walk, and advance @walk; false after the last one. Initialize @walk
+ * to the row of a ROW_TASKS result. */
 bool created_next(struct slice *walk, struct created_task *created);
 
 #endif

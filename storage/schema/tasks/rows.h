@@ -13,7 +13,8 @@ struct agent_row {
     uint64_t revision;
     uint64_t created_at_ms;
     uint64_t max_starts_per_minute; /* 0 means unlimited. */
-    bool is_manual;                 /* People handle its tasks, so long waits are normal. */
+    /* The agent's tasks are handled by people, so long waits are normal. */
+    bool is_manual;
 };
 
 /* An agent's counters. Stored separately from agent_row, because every task transition changes
@@ -23,18 +24,19 @@ struct agent_counts {
     uint64_t tasks;     /* Number of stored tasks, including finished ones. */
     uint64_t queued;
     uint64_t running;
-    /* Numbers of stored finished tasks. Below FEATURE_LEVEL_AGENT_COUNTS they are never
-     * decremented; see agent_correct_counts(). */
+    /* Numbers of stored finished tasks. At feature levels before FEATURE_LEVEL_AGENT_COUNTS,
+     * they are not decremented when a task is removed; see agent_correct_counts(). */
     uint64_t succeeded;
     uint64_t failed;
     uint64_t cancelled;
-    /* Lower bound of the place_number of all ready tasks. Seeking from here skips the deletion
-     * markers that dequeued tasks leave until the state is flushed. */
+    /* Lower bound of the place_number of all ready tasks. A search of the ready queue starts
+     * here, to skip the deletion markers that dequeued tasks leave in the memtable until the next
+     * flush. */
     uint64_t ready_from;
     uint64_t left_at_ms;        /* When @instances last dropped to 0; 0 if it never has. */
     uint64_t last_failed_at_ms; /* When a task last got the status "failed"; 0 if never. */
-    /* Time slot used by the last start under max_starts_per_minute (agent.c); 0 if there was
-     * none. */
+    /* max_starts_per_minute gives each task start an evenly spaced time slot (agent.c). This is
+     * the time of the last slot used; 0 if there was none. */
     uint64_t start_slot_us;
 };
 
@@ -60,7 +62,7 @@ struct lease_row {
 /* The queue that a task is in. Stored: never change or reuse a number. */
 enum task_place {
     PLACE_NONE = 0, /* The task waits for a time or for other tasks, or is not queued. */
-    PLACE_LANE = 1, /* The task waits for its turn in its lane. */
+    PLACE_LANE = 1, /* The task waits for a free slot in its lane. */
     PLACE_READY = 2,
     TASK_PLACES
 };
@@ -102,16 +104,18 @@ struct task_row {
     uint64_t progress_bytes;
     uint64_t result_bytes;
     uint64_t attempts_bytes;
-    /* If the latest changes were side effects of bulk actions, such as moving up in the lane,
-     * the revision before those changes. Otherwise 0. */
+    /* If the task's latest changes were side effects of a bulk action, such as moving up in its
+     * lane, the revision before those changes; otherwise 0. Bulk actions compare their max_revision
+     * with this, so that their own side effects do not make them skip the task. */
     uint64_t revision_before_bulk;
     bool has_earlier_parts; /* An import stored children or blocking tasks before this task. */
     /* Scheduling state, from which task.c derives the task's index entries. */
-    bool is_active; /* The task occupies one of its lane's slots, from its turn until it ends. */
-    bool was_ended; /* The blocked task's blocked_by no longer counts this task. */
+    bool is_active; /* The task holds one of its lane's slots, which it keeps until it ends. */
+    /* This task has ended before, so the task in @blocks no longer counts it in blocked_by. */
+    bool was_ended;
     enum task_place place;
     uint64_t place_number; /* Sort key within the lane or the ready queue. */
-    uint64_t due_ms;       /* Next start, timeout, cancel deadline or removal; 0 if none. */
+    uint64_t due_ms;       /* Time of the next start, timeout, cancel deadline or removal, or 0. */
     uint64_t steps;        /* Number of step and wait records. */
     uint64_t step_bytes;
     struct slice suspended_on; /* Name of the wait that suspends the task; otherwise empty. */
@@ -195,8 +199,10 @@ struct bulk_row {
     enum bulk_action action;
     enum task_status status;
     uint64_t changed;
-    uint64_t next;              /* The object id at which to continue; 0 if no task is left. */
-    uint64_t imported_revision; /* Copied from the namespace: an import changes the object ids. */
+    uint64_t next; /* The object id at which to continue; 0 if no task is left. */
+    /* The namespace's imported_revision. @next is valid only while that is unchanged, because an
+     * import assigns new object ids. */
+    uint64_t imported_revision;
 };
 
 ROW_CODEC(agent_row);
