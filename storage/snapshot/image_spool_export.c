@@ -12,16 +12,18 @@
 
 #define PLAIN_SUFFIX ".jsonl"
 #define ZSTD_SUFFIX  ".jsonl.zst"
-#define ZSTD_LEVEL   1 /* Higher levels cost clients too much CPU time for what they save. */
-#define WRITE_BYTES  (1u << 20)
+/* The fastest level: the space that higher levels save is not worth the CPU time that they take
+ * from client requests. */
+#define ZSTD_LEVEL  1
+#define WRITE_BYTES (1u << 20)
 
 struct writer {
     struct image_making *making;
     struct error *error;
     int fd;
     ZSTD_CCtx *zstd; /* NULL if the file is not compressed. */
-    /* Hashes the output bytes, because different zstd versions compress the same text
-     * differently. */
+    /* Hash of the file, for its ETag. It covers the bytes after compression, because different
+     * zstd versions compress the same text differently. */
     XXH3_state_t *hash;
     struct buffer out;
     uint64_t written;

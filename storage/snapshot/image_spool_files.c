@@ -10,8 +10,8 @@
 #include "base/os/clock.h"
 #include "base/os/files.h"
 
-/* How long a deleted file still counts as using space. Some file systems free it only with their
- * next commit. */
+/* How long a deleted file still counts as using space. Some file systems free the space only at
+ * their next journal commit. */
 #define FREEING_MS       30000u
 #define STAT_BLOCK_BYTES 512u
 
@@ -48,7 +48,8 @@ uint64_t image_spools_free_bytes(const struct image_spools *spools)
     struct files_space space;
 
     if (files_space(spools->directory, &space, NULL) != STATUS_OK) {
-        return UINT64_MAX; /* A later write to the directory will report the error. */
+        /* Report unlimited space. A later write to the directory will report the error. */
+        return UINT64_MAX;
     }
     return space.free_bytes;
 }
@@ -83,8 +84,8 @@ static uint64_t listed_bytes(const struct image_spools *spools)
     return bytes;
 }
 
-/* The directory is scanned first and the list of recent removals second, so that a file removed in
- * between is not missed. */
+/* Return the disk space of the spool files, including recently removed ones. The directory is
+ * scanned before the list of removals, so that a file removed in between is not missed. */
 uint64_t image_spools_disk_bytes(struct image_spools *spools)
 {
     uint64_t bytes = listed_bytes(spools);
