@@ -119,8 +119,8 @@ enum status event_id_detach(struct txn *txn, uint64_t session, struct slice id,
     }
     status = txn_get(txn, key_slice(&ordered), &payload);
     if (status != STATUS_OK) {
-        /* If the time-ordered record is missing, an earlier feature level stored the id under its
-         * session. */
+        /* A missing time-ordered record is no error: at an earlier feature level, the id was
+         * keyed by its session from the start. */
         return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
     if (!session_is_gone) {
@@ -146,7 +146,7 @@ enum status event_id_purge(struct txn *txn, uint64_t session, uint32_t *budget)
             break;
         }
         CHECK(found.size <= sizeof key.data);     /* No stored key is longer. */
-        memcpy(key.data, found.data, found.size); /* The delete may invalidate @found. */
+        memcpy(key.data, found.data, found.size); /* Copy: the delete may invalidate @found. */
         key.size = found.size;
         status = txn_delete(txn, key_slice(&key));
         if (status == STATUS_OK) {

@@ -1,10 +1,12 @@
 /* The record kept for each event id until the event's session is removed.
  *
- * By default, an id is keyed by its session, so each append dirties a separate page. Therefore,
- * from FEATURE_LEVEL_ORDERED_EVENT_IDS on, version 7 UUIDs are keyed in time order instead, across
- * all sessions. A session's time-ordered records can be enumerated only through its events. So when
- * a trim or rewind deletes an event, its record is moved under the session. For errors, see
- * store.h. */
+ * By default, a record is keyed by session and id. Appends to different sessions then dirty
+ * different B-tree pages. So from FEATURE_LEVEL_ORDERED_EVENT_IDS on, an id that is a version 7
+ * UUID is keyed by the UUID first. Such keys sort by time, so recent ids share pages.
+ *
+ * The only way to list a session's time-ordered records is through its events. So when a trim or
+ * rewind deletes an event, its record is rekeyed by session, where it can still be found. For
+ * errors, see store.h. */
 #ifndef HOLDFAST_STORAGE_EVENT_ID_H
 #define HOLDFAST_STORAGE_EVENT_ID_H
 
@@ -37,13 +39,13 @@ MUST_USE enum status event_id_add(struct execution *execution, uint64_t session,
 MUST_USE enum status event_id_add_detached(struct execution *execution, uint64_t session,
                                            struct slice id, const struct event_id *known);
 
-/* Call when deleting the event with @id, which may be empty. Moves a time-ordered record under its
- * session, or deletes it if @session_is_gone. */
+/* Call when deleting the event with @id, which may be empty. If the id's record is keyed by
+ * time, rekey it by session, or delete it if @session_is_gone. */
 MUST_USE enum status event_id_detach(struct txn *txn, uint64_t session, struct slice id,
                                      bool session_is_gone);
 
-/* Delete up to *@budget ids of a removed session, and subtract them from *@budget. The session's
- * events must be purged first. */
+/* Delete up to *@budget id records of a removed session, and subtract their number from
+ * *@budget. The session's events must be purged first. */
 MUST_USE enum status event_id_purge(struct txn *txn, uint64_t session, uint32_t *budget);
 
 #endif

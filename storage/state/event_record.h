@@ -24,8 +24,8 @@ static inline size_t event_record_data_bytes(const struct event_record *record)
     return record->plain_bytes > 0 ? record->plain_bytes : record->row.data.size;
 }
 
-/* Append the encoded @record. @feature_level is the cluster's (feature.h), because all nodes must
- * store identical bytes. */
+/* Append the encoded @record in the format of @feature_level. Pass the cluster's level
+ * (feature.h), not this node's, because all nodes must store identical bytes. */
 void event_record_encode(const struct event_record *record, unsigned feature_level,
                          struct buffer *payload);
 

@@ -110,7 +110,8 @@ enum status item_read(struct txn *txn, uint64_t namespace_id, struct slice key,
 
     if (status == STATUS_OK) {
         status = item_record_decode(key_slice(&place), payload, &decoded);
-        decoded.key = key; /* The decoded key may point into @place, a local variable. */
+        /* Use the caller's key: the decoded one may point into @place, a local variable. */
+        decoded.key = key;
     }
     if (status == STATUS_OK) {
         *row = decoded;

@@ -15,8 +15,8 @@
 #include "storage/kv/store.h"
 #include "storage/schema/rows.h"
 
-/* Append the encoded @row. @feature_level is the cluster's (feature.h), because all nodes must
- * store identical bytes. */
+/* Append the encoded @row in the format of @feature_level. Pass the cluster's level (feature.h),
+ * not this node's, because all nodes must store identical bytes. */
 void item_record_encode(const struct item_row *row, unsigned feature_level, struct buffer *payload);
 
 /* Decode a record; @key is its full key, from key_item(). @row borrows from @key and @payload.

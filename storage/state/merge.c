@@ -79,8 +79,8 @@ static void merge_value(struct merger *merger, struct patch_member *change)
             write_name(merger->merged, start, key);
             buffer_append_slice(merger->merged, jsontext_take(target, &merger->scratch));
         } else if (member->is_merged || patch_is_null(member)) {
-            /* Either the patch removes the member, or it is a duplicate name, for which the reader
-             * will reject the target. */
+            /* Omit the member. Either the patch removes it, or the target has this name twice,
+             * in which case jsontext_finish() will reject the target. */
             (void)jsontext_skip(target);
         } else {
             member->is_merged = true;
@@ -105,7 +105,7 @@ enum status merge_patch_text(struct slice target, struct slice patch, struct buf
     buffer_close(&merger.scratch);
     if (jsontext_finish(&merger.target, NULL) != STATUS_OK) {
         merged->size = size_before;
-        return STATUS_CORRUPT; /* The target was valid JSON when it was stored. */
+        return STATUS_CORRUPT; /* Only valid JSON is stored, so this is damage. */
     }
     return STATUS_OK;
 }
@@ -119,7 +119,7 @@ static enum status merge_trees(struct slice target, struct slice patch, struct b
     enum status status = document_parse(target, &target_tree, NULL);
 
     if (status != STATUS_OK) {
-        return STATUS_CORRUPT; /* The target was valid JSON when it was stored. */
+        return STATUS_CORRUPT; /* Only valid JSON is stored, so this is damage. */
     }
     status = document_parse(patch, &patch_tree, NULL);
     if (status == STATUS_OK) {
@@ -146,8 +146,8 @@ enum status merge_patch(struct txn *txn, struct slice target, struct slice patch
     if (level >= JSONTEXT_LEVEL) {
         status = merge_patch_text(target, patch, merged);
     }
-    /* Use jansson below JSONTEXT_LEVEL, and also if the target was rejected above: items stored
-     * below that level may contain NUL bytes, which jansson skips. */
+    /* Use jansson if the feature level is less than JSONTEXT_LEVEL, or if merge_patch_text()
+     * rejected the target: older items may contain NUL bytes, which jansson skips. */
     return status == STATUS_CORRUPT ? merge_trees(target, patch, merged) : status;
 }
 

@@ -1,5 +1,6 @@
-/* Applies merge patches (RFC 7396) to documents that are stored as JSON text. Numbers keep all
- * their digits and strings their exact contents, in both the target and the patch. */
+/* Applies merge patches (RFC 7396) to documents that are stored as JSON text. From
+ * JSONTEXT_LEVEL on, numbers keep all their digits and strings their exact contents, in both target
+ * and patch. */
 #ifndef HOLDFAST_STORAGE_MERGE_H
 #define HOLDFAST_STORAGE_MERGE_H
 
@@ -22,7 +23,8 @@ MUST_USE enum status merge_patch_text(struct slice target, struct slice patch,
 MUST_USE enum status merge_check_metadata(struct slice text, struct buffer *pointer,
                                           struct error *error);
 
-/* Like merge_check_metadata(), for the members that @patch sets. Removals are not limited. */
+/* Like merge_check_metadata(), for the members that @patch sets. Members that it removes with
+ * null are not checked, and do not count toward the limits. */
 MUST_USE enum status merge_check_metadata_patch(struct slice patch, struct buffer *pointer,
                                                 struct error *error);
 

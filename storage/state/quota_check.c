@@ -32,8 +32,9 @@ static bool is_exceeded(enum quota quota, const struct execution *execution,
     return limit != 0 && now > limit && now > quota_used(quota, before);
 }
 
-/* True if the quota on stored responses applies to @command: if command_adds() is true, or for a
- * poll, whose response contains task payloads. A poll that completes tasks is exempt. */
+/* True if the quota on stored responses applies to @command. It applies if command_adds() is
+ * true, and to a poll, whose response contains task payloads. A poll that completes tasks is
+ * exempt. */
 static bool adds_or_reads(const struct command *command)
 {
     const struct operation *first = &command->operations[0];

@@ -5,7 +5,8 @@
 #include "storage/schema/keys.h"
 #include "storage/state/view.h"
 
-/* Describes one scan. take() sets *taken to false to end the page before the current record. */
+/* Describes one scan. take() receives each record, and can set *taken to false to end the page
+ * before that record. */
 struct view_walk {
     struct key prefix;
     struct slice after; /* Exclusive bounds, as full keys; empty if unbounded. */
