@@ -30,16 +30,18 @@ from ._time import Backoff, has_passed, now
 
 FIRST_LIMIT_MS = 2000
 LONGEST_LIMIT_MS = 16_000
-# Buffers and proxies hide an upload's progress, so a body gets the time that a slow link needs.
+# Extra timeout per KiB of request body, because buffers and proxies hide an upload's progress.
 FIRST_MS_PER_KIB = 8
 MOST_MS_PER_KIB = 1024
-# A node drains at most this much of a rejected body. It then disconnects, so its 413 may be lost.
+# Larger bodies are rejected locally. A node discards at most this much of an oversized body and
+# then disconnects, so its 413 response could be lost.
 LONGEST_BODY = 16 << 20
-# Cloudflare uses the statuses from 520 instead of 502 and 504.
+# The HTTP statuses that are retried. Cloudflare sends those from 520 instead of 502 and 504.
 RETRIED = (408, 429, 502, 503, 504, *range(520, 528), 530)
-# A queued call gives up in favor of a later call only if their deadlines differ by more than this.
+# A call that leaves the queue with little time left fails unsent, but only if the deadline of the
+# last queued call is more than this much later. See note_turn().
 BATCH_MS = 1000
-# A call without a deadline raises no error during an outage, so it warns after failing this long.
+# A call without a deadline retries forever, so it logs a warning after failing for this long.
 FIRST_WARNING_MS = 5000
 NEXT_WARNING_MS = 60_000
 
@@ -67,7 +69,8 @@ def _parse_problem(status: int, headers: Mapping[str, str], body: bytes) -> dict
 
 
 def _is_uncertain(status: int, headers: Mapping[str, str], body: bytes) -> bool:
-    """Whether a write may have been executed: proxies can send 408 or 5xx after forwarding it."""
+    """Whether a write may have been executed in spite of this error response."""
+    # A node sends these only for an unexecuted write. A proxy may send them after forwarding it.
     if status in (408, 503, 507):
         return not ("holdfast-problem" in headers or re.search(rb'"type":\s*"/problems/', body))
     return status >= 499
@@ -96,7 +99,8 @@ class Attempts:
         self._most_patience_ms = math.inf if affinity is None else affinity.most_patience_ms
         self._index = self._first_index()
         self._is_timed = True
-        # The attempt's start, plus its long-poll wait and upload allowance.
+        # The response time is measured from here: the start of the attempt, plus its long-poll wait
+        # and the time allowed for its upload.
         self._expected_at = 0.0
         self._response_ms = 0.0
         self._limit_ms = FIRST_LIMIT_MS
@@ -106,7 +110,7 @@ class Attempts:
         self._untrusted: set[int] = set()
         self._token = "usual"
         self.prepared: list[str | Failure | None] = []
-        """The result for the next `authorize()`, if `prepare_token()` has fetched it."""
+        """Holds the next result of `authorize()`, if `prepare_token()` has fetched it early."""
 
     def _first_index(self) -> int:
         index = None if self._affinity is None else self._affinity.index
@@ -178,7 +182,8 @@ class Attempts:
 
     def note_error(self, error: BaseException, may_be_sent: bool) -> Failure:
         self.may_be_executed |= self.is_write and may_be_sent
-        if self._affinity is not None and isinstance(error, Exception):  # Not a cancellation.
+        # After a failure (but not a cancellation), a lock or worker stops preferring this endpoint.
+        if self._affinity is not None and isinstance(error, Exception):
             self._affinity.index = None
         if is_untrusted(error):
             self._untrusted.add(self._index)
@@ -189,7 +194,7 @@ class Attempts:
         return Failure(f"{self.endpoint}: no response in time", is_timeout=True)
 
     def should_refresh_token(self, failure: Failure) -> bool:
-        """True once after a 401, if the next attempt can have a fresh token."""
+        """True if this is a 401 that should be retried with a fresh token. That is tried once."""
         is_expired = failure.problem.get("status") == 401 and self.cluster.has_token_function
         if is_expired and self._token == "usual":
             self._token = "refresh"
@@ -259,12 +264,12 @@ class Call(Attempts):
         self.added_headers: Mapping[str, str] = {}
         self.caller = scope.caller if thread.is_current.get() else None
         self.on_wait: Callable[[], None] = given(options, "on_wait", lambda: None)
-        """Called when the call waits for its token, or before a retry."""
+        """Callback that runs before a retry, and when a background call's token is slow."""
         self._fence = scope.fence
         self._options = options
         self._deadline_ms: float = given(options, "deadline_ms", scope.cluster.deadline_ms)
         self.end = now() + self._deadline_ms + (operation.extension_ms or operation.wait_ms)
-        # If the node is frozen, half of the deadline must remain for trying another node.
+        # Wait at most half of the deadline for a slow node, to leave time for trying another.
         self._most_patience_ms = min(self._most_patience_ms, self._deadline_ms / 2)
         self._last_failure: Failure | None = None
         self._warn_at: float | None = None
@@ -340,7 +345,7 @@ class Call(Attempts):
         return self._give_up(self._last_failure or queued, lead)
 
     def note_turn(self, last_end: float) -> None:
-        """Raises the call's error if the call got its slot too late to be worth sending.
+        """Called after waiting for a request slot. Raises if too little time is left to send.
 
         `last_end` is the deadline of the last call in the queue.
         """
@@ -354,7 +359,7 @@ class Call(Attempts):
             )
             raise self._give_up(replace(last, reason=reason) if last else Failure(reason), "")
         if self._failures == 0:
-            self._index = self._first_index()  # The preferred endpoint may have changed.
+            self._index = self._first_index()  # The preferred endpoint may have changed meanwhile.
 
     def plan_retry(self, failure: Failure) -> float:
         """Returns the start time of the next attempt, or raises the call's final error."""
@@ -380,7 +385,7 @@ class Call(Attempts):
             logger.info("%s %s: %s; trying again", self.method, self.path, failure.reason)
 
     def check_deadline(self, failure: Failure) -> None:
-        # The deadline can interrupt the last attempt, which must not hide why the others failed.
+        # The last timeout may only reflect the deadline, so also report the earlier failure.
         if failure.is_timeout:
             failure = replace(failure, reason=failure.reason + self._earlier)
         else:

@@ -1,4 +1,4 @@
-"""Validates arguments and builds operations. `more` has the extra options that a caller allows."""
+"""Validates arguments and builds operations. The parameter `more` lists extra allowed options."""
 
 import re
 from collections.abc import Mapping, Sequence
@@ -78,11 +78,11 @@ def pick(options: Options, shape: Shape) -> dict[str, Any]:
 
 def path_of(collection: str, id: str | None) -> str:
     check.id(id, "id")
-    return f"{collection}/{id}"  # Every character of an id is allowed in a path.
+    return f"{collection}/{id}"  # A valid id needs no percent-encoding.
 
 
 def schedule_path(id: str) -> str:
-    """Schedules have shorter ids than other resources, so a longer one is hashed."""
+    """Returns the schedule's path. An id that exceeds the limit for schedules is hashed."""
     check.id(id, "id")
     return f"schedules/{id if len(id) <= LONGEST_SCHEDULE_ID else hashed_id(id.encode())}"
 
@@ -99,7 +99,7 @@ def get(path: str, options: Options) -> Operation:
 
 
 def plain(method: str, path: str, options: Options, *shapes: Shape) -> Operation:
-    """A write without a body."""
+    """Builds a write without a body, after checking `options` against `shapes`."""
     check.keywords(options, *shapes)
     return write(method, path, UNSET, options)
 
@@ -213,7 +213,7 @@ REPEATABLE = (
 
 
 def request(method: str, path: str, options: Options, base: str, fence: str | None) -> Operation:
-    """Builds an arbitrary request. `fence` applies only under `base`, the namespace's path."""
+    """Builds an arbitrary request. Only writes under `base`, the namespace's path, get `fence`."""
     check.one_of("GET", "HEAD", "PUT", "POST", "PATCH", "DELETE")(method, "method")
     check.matching(
         r'(?![^?]*?(^|/)(\.|%2[eE]){1,2}([/?]|\Z))[!"$-\[\]-~]+',

@@ -7,14 +7,14 @@ from itertools import pairwise
 from typing import Any
 
 MOST_CAUSES = 8
-"""The maximum length of a chain of causes, counting the error itself but no exception groups."""
+"""The maximum length of a chain of causes. The error itself counts; exception groups do not."""
 UNKNOWN_HOST = "ENOTFOUND"
 
 CLOSED = "the other side closed the connection"
 RESET = "the connection was reset"
 TIMED_OUT = "the connection timed out"
 UNREACHABLE = "the host is unreachable"
-# The descriptions are fixed, because the errors' own messages can name hosts.
+# These fixed descriptions replace the errors' own messages, which can reveal host names.
 BY_ERRNO = {
     errno.ECONNREFUSED: "the connection was refused",
     errno.ECONNRESET: RESET,
@@ -45,7 +45,8 @@ BY_CLASS = {
     "ConnectTimeout": TIMED_OUT,
     "ReadTimeout": "the response stalled",
 }
-# Libraries hide a failed connection behind these messages. The TypeScript client has the same list.
+# explained() adds the cause to these messages, which libraries use for a failed connection. The
+# TypeScript client has the same list.
 VAGUE_MESSAGES = (
     "terminated",
     "fetch failed",
@@ -67,7 +68,7 @@ def _cause_of(error: BaseException) -> BaseException | None:
 
 
 def chains_of(error: BaseException) -> Iterator[Chain]:
-    """Yields lists of the error and its causes, with one list for each member of a group."""
+    """Yields the chain [error, its cause, ...]. Each member of an exception group gets a chain."""
     seen = {id(error)}
 
     def extend(chain: Chain) -> Iterator[Chain]:
@@ -90,7 +91,7 @@ def class_names_of(error: BaseException) -> list[str]:
 
 
 def attribute_of(source: object, name: str) -> Any:
-    """Returns None if the attribute is missing or raises, so as not to mask the original error."""
+    """Returns the attribute, or None if reading it raises, which would mask the original error."""
     try:
         return getattr(source, name)
     except Exception:
@@ -98,7 +99,7 @@ def attribute_of(source: object, name: str) -> Any:
 
 
 def status_of(error: BaseException) -> int | None:
-    """The HTTP status of a failed request. Inside a stream, gateways report it as `code`."""
+    """Returns the error's HTTP status, if any. Gateways put a mid-stream status in `code`."""
     sources, body = (error, attribute_of(error, "response")), vars(error).get("body")
     values = [attribute_of(each, name) for each in sources for name in ("status_code", "status")]
     values.append(body.get("code") if isinstance(body, dict) else None)

@@ -1,4 +1,4 @@
-"""Checks of arguments. Each raises InvalidArgument with the name of the argument."""
+"""Validates arguments. A failed check raises InvalidArgument with the argument's name."""
 
 import math
 import re
@@ -65,7 +65,7 @@ def list_of(inner: Rule, most: float = math.inf, least: int = 1) -> Rule:
 
 
 def fields(shape: Shape, required: Collection[str] = ()) -> Rule:
-    """A rule for a dict whose keys must be in `shape`. Keyword arguments pass "" as the name."""
+    """Returns a rule for a dict with the keys in `shape`. For keyword arguments, `name` is ""."""
 
     def check(value: Any, name: str) -> None:
         if not isinstance(value, Mapping):
@@ -85,7 +85,7 @@ def fields(shape: Shape, required: Collection[str] = ()) -> Rule:
 
 
 def _find_loss(value: Any, depth: int) -> tuple[str, str] | None:
-    """Returns the path and a description of the first part that JSON cannot represent, or None."""
+    """Finds the first part of `value` that is not valid JSON. Returns (path, problem), or None."""
     if value is None or isinstance(value, str | int):
         return None
     if isinstance(value, float):

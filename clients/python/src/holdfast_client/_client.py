@@ -38,17 +38,17 @@ class WorkerOptions(TypedDict, total=False):
     prefetch: int
     """How many extra tasks are fetched to wait for a free handler: 0 (the default) to 10 000."""
     ttl_ms: int
-    """The lease: how long after its last poll the worker counts as lost; 15 000 by default."""
+    """The lease: the worker counts as lost this long after its last poll; 15 000 by default."""
     grace_ms: float
     """How long closing waits for handlers; 25 000 by default."""
     outage_ms: float
     """How long a task waits after an error that `flag_outage()` has flagged; 0 by default."""
     isolate_ms: float
-    """How long the worker takes no tasks while it runs one that may crash it; 0 by default."""
+    """How long to take no tasks after starting one that may crash the worker; 0 by default."""
     address: str | None
     metadata: dict[str, str] | None
     describe_error: DescribeError | None
-    """Converts an exception to the stored error, which followers see. Default: class and text."""
+    """Builds the stored error, which the session's followers see. Default: class name and text."""
 
 
 WORKER: check.Shape = {
@@ -78,7 +78,7 @@ class _Base:
         around_request: RequestHook | None = None,
         around_handler: HandlerHook | None = None,
     ) -> None:
-        """Sends no request.
+        """Creates a client, without sending a request.
 
         Options that are None are read from HOLDFAST_ENDPOINTS, _NAMESPACE, _TOKEN or _CA.
         """
@@ -238,15 +238,15 @@ class Task(_RunningTask):
     def children(  # type: ignore[override]
         self, name: str, tasks: Sequence[NewChild], *, timeout_ms: float
     ) -> list[ChildOutcome]:
-        """Creates the tasks once, waits for all, and returns their outcomes in that order."""
+        """Creates the child tasks once, waits for all, and returns their outcomes in order."""
         return run_children(steps_of(self._run), name, tasks, timeout_ms)
 
     def wait_for(self, name: str, *, timeout_ms: float) -> Signal | None:
-        """Returns the signal, or None after the timeout. Until then, the task is suspended."""
+        """Suspends the task until the signal `name` arrives, and returns it. None on timeout."""
         return run_wait(steps_of(self._run), name, timeout_ms)
 
     def sleep(self, name: str, ms: float) -> None:
-        """Suspends the task for this time, or until a signal with this name."""
+        """Suspends the task for `ms` milliseconds, or until the signal `name` arrives."""
         self.wait_for(name, timeout_ms=ms)
 
 
@@ -283,13 +283,13 @@ class AsyncTask(_RunningTask):
     async def children(  # type: ignore[override]
         self, name: str, tasks: Sequence[NewChild], *, timeout_ms: float
     ) -> list[ChildOutcome]:
-        """Creates the tasks once, waits for all, and returns their outcomes in that order."""
+        """Creates the child tasks once, waits for all, and returns their outcomes in order."""
         return await arun_children(steps_of(self._run), name, tasks, timeout_ms)
 
     async def wait_for(self, name: str, *, timeout_ms: float) -> Signal | None:
-        """Returns the signal, or None after the timeout. Until then, the task is suspended."""
+        """Suspends the task until the signal `name` arrives, and returns it. None on timeout."""
         return await arun_wait(steps_of(self._run), name, timeout_ms)
 
     async def sleep(self, name: str, ms: float) -> None:
-        """Suspends the task for this time, or until a signal with this name."""
+        """Suspends the task for `ms` milliseconds, or until the signal `name` arrives."""
         await self.wait_for(name, timeout_ms=ms)

@@ -59,7 +59,7 @@ class Cluster:
         """The highest revision seen in any response."""
         self.has_warned_of_headers = False
         self.draft_senders: dict[int, DraftSender] = {}
-        """By pid, because threads do not survive a fork."""
+        """One sender per process id, because the background thread does not survive a fork."""
 
         for endpoint in self.endpoints:
             if (
@@ -83,7 +83,7 @@ class Cluster:
 
 @dataclass(frozen=True)
 class Scope:
-    """The context of a call: its cluster and, for a handler's client, the fence for its writes."""
+    """The context of a call: its cluster and, in a handler, the task epoch that fences writes."""
 
     cluster: Cluster
     fence: str | None = None
@@ -92,7 +92,7 @@ class Scope:
     """The context in which the background thread calls the token function."""
 
     def for_background(self) -> "Scope":
-        """Returns a scope whose background calls get their token from the current context."""
+        """Returns a scope whose background calls run the token function in the current context."""
         return replace(self, caller=Caller()) if self.cluster.has_token_function else self
 
     def unfenced(self) -> "Scope":

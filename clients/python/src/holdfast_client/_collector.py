@@ -25,7 +25,7 @@ class Lock:
     token: int
     """The fencing token: each later holder has a higher one."""
     lost: Event = field(default_factory=Event)
-    """Set when the lock may be lost, possibly late. Only `tx.check(lock)` is a guarantee."""
+    """Set, possibly late, if the lock may be lost. Only `tx.check(lock)` proves that it is held."""
 
 
 class _Group:
@@ -35,7 +35,7 @@ class _Group:
 
 
 def _operation(method: Method) -> Method:
-    """Records the method's InvalidArgument, so that a worker recognizes an invalid effect."""
+    """Decorator that remembers any InvalidArgument, so a worker can detect an invalid effect."""
 
     @functools.wraps(method)
     def recording(self: _Group, *values: Any, **named: Any) -> int:
@@ -142,7 +142,7 @@ class TaskOperations(_Group):
 
 
 class Operations:
-    """Each method returns the index of its operation in the results.
+    """Collects a transaction's operations. Each method returns its index in the results.
 
     With `or_skip=True`, an operation whose conditions do not hold is skipped.
     """
@@ -163,7 +163,7 @@ class Operations:
         return self.items.check(lock.key, if_match=lock.token)
 
     def _has_raised(self, error: BaseException) -> bool:
-        """True if `error`, or a member of its group, reports an invalid operation added here."""
+        """True if `error` is, or contains, an InvalidArgument raised by this object's methods."""
         if isinstance(error, BaseExceptionGroup):
             return any(map(self._has_raised, error.exceptions))
         return isinstance(error, InvalidArgument) and error in self._rejections

@@ -1,4 +1,4 @@
-"""The exceptions of the package."""
+"""The logger, and the exceptions of API calls. _background/endings.py has those for handlers."""
 
 import logging
 import re
@@ -7,7 +7,7 @@ from typing import Any
 
 logger = logging.getLogger("holdfast_client")
 NULL_HANDLER = logging.NullHandler()
-logger.addHandler(NULL_HANDLER)  # Otherwise Python prints warnings itself.
+logger.addHandler(NULL_HANDLER)  # Without a handler, Python would print warnings to stderr.
 
 
 class InvalidArgument(ValueError):
@@ -21,8 +21,9 @@ class InvalidArgument(ValueError):
         return " ".join(self.args)
 
 
+# The class name is stored as the error type, and must match that of the TypeScript client.
 class StepMisuse(InvalidArgument):
-    """Fails a task without a retry. The TypeScript client stores the same error type."""
+    """A step or wait was used wrongly, so the task fails without a retry."""
 
 
 class HoldfastError(Exception):
@@ -89,7 +90,7 @@ def class_of(problem: Mapping[str, Any]) -> type[HoldfastError]:
     return PreconditionFailed if status == 412 else HoldfastError
 
 
-# These 404s have the same type as a missing resource, so only the detail identifies them.
+# Matches the `detail` of a 404 for an unknown route. Its `type` equals that of a missing resource.
 NO_ROUTE = re.compile(
     r"unknown API path|this API has no such path|this port serves only"
     r"|(the console of )?this node\b"

@@ -25,7 +25,7 @@ class FrameParser:
         self._fields: dict[bytes, list[bytes]] = {}
 
     def push(self, piece: bytes) -> list[Any]:
-        """Returns the completed frames. A malformed one raises ValueError, and keeps `last_id`."""
+        """Returns the completed frames. If one is malformed, raises ValueError."""
         start = 1 if self._ended_with_return and piece.startswith(b"\n") else 0
         self._ended_with_return = piece.endswith(b"\r")
         *lines, rest = re.split(rb"\r\n|\r|\n", piece[start:])
@@ -35,6 +35,7 @@ class FrameParser:
         self._line.append(rest)
 
         frames: list[Any] = []
+        # `self.last_id` advances only if all these frames are valid.
         last_id = self.last_id
         for line in lines:
             if line:
@@ -65,7 +66,7 @@ class Snapshot:
     drafts: Mapping[str, tuple[Any, ...]] = field(default_factory=dict)
     """The parts of unfinished events, by draft id. Such an event may never be appended."""
     tasks: Mapping[str, TaskChange] = field(default_factory=dict)
-    """By id: the newest task, all unfinished tasks, and any that changed while connected."""
+    """Tasks by id: the newest, all unfinished ones, and any that changed while connected."""
     connected: bool = False
 
     def after(self, frames: Iterable[SessionFrame]) -> "Snapshot":

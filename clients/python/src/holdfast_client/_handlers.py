@@ -22,7 +22,7 @@ class ThreadHandlers:
     def __init__(self, handler: Callable[[Run], object], concurrency: int) -> None:
         self._handler = handler
         self._context = contextvars.copy_context()
-        # gevent replaces the queue module's classes with ones that work only within one thread.
+        # Not a queue.Queue: gevent replaces it with a class that works only within one thread.
         self._work: deque[Callable[[], None] | None] = deque()
         self._queued = threading.Semaphore(0)
         self._concurrency = concurrency
@@ -76,7 +76,7 @@ class LoopHandlers:
     def launch(self, runs: list[Run], on_return: OnReturn) -> None:
         def begin() -> None:
             for run in runs:
-                thread.spawn(self._call(run, on_return))  # Each task copies the context.
+                thread.spawn(self._call(run, on_return))  # Each asyncio task gets its own context.
 
         try:
             self._loop.call_soon_threadsafe(begin, context=self._context.copy())
@@ -85,7 +85,7 @@ class LoopHandlers:
                 on_return(run, Outcome(error=Release()))
 
     def after_launches(self, callback: Callable[[], None]) -> None:
-        """Calls `callback` once every launched handler has returned or is suspended."""
+        """Calls `callback` once every launched handler has returned or is blocked in an await."""
         loop = self._loop
         try:
             # Three loop iterations: to create the tasks, to run them, and to report the outcomes.
@@ -103,10 +103,11 @@ class LoopHandlers:
         try:
             if run.stop_reason is not None:
                 raise Release
-            # Deferred, so that a step that the handler just passed to create_task() starts first.
+            # Report the result via call_soon(), so that a step which the handler has just passed to
+            # create_task() starts first.
             self._loop.call_soon(on_return, run, Outcome(await self._handler(run)))
         except asyncio.CancelledError as error:
-            # A loop that shuts down cancels all its tasks. That must not count as a failure.
+            # A loop that shuts down cancels all its tasks. Release the task instead of failing it.
             on_return(run, Outcome(error=Release() if self.is_closing else error))
         except KeyboardInterrupt:
             on_return(run, Outcome(error=Release()))

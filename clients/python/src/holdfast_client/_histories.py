@@ -1,8 +1,8 @@
 """Reads pages of session events, and batches concurrent reads.
 
-A request costs the client far more than a short page does, and a burst of tasks begins with a
-burst of such reads. So when an event loop has several in flight, further ones share a transaction
-of GETs.
+Each request has a high fixed cost in the client, and many tasks that start together all read their
+sessions at once. So if an event loop has more than MOST_UNSHARED reads in flight, further reads are
+combined into transactions of GETs.
 """
 
 import asyncio
@@ -24,7 +24,7 @@ from ._time import UPGRADE_CHECK_MS, now
 MOST_UNSHARED = 4
 BATCH_READS = 32
 
-# The reads of one batch, keyed by their result futures. A result of None means: resend it alone.
+# Maps each read's future to its operation. A future yields None if the read must be sent by itself.
 Batch = dict[asyncio.Future[Any], Operation]
 
 
@@ -60,7 +60,7 @@ class AsyncHistories:
             self._in_flight -= 1
 
     def _may_share(self, cluster: Cluster, options: Options) -> bool:
-        """Whether a read may be batched. A token function or a hook may depend on the caller."""
+        """Whether a read may be batched. Never if a token function or hook must run per caller."""
         if cluster.has_token_function or cluster.around_request is not None:
             return False
         has_options = any(given(options, name) is not None for name in check.READ)
@@ -76,7 +76,7 @@ class AsyncHistories:
         return result
 
     async def _send(self, cluster: Cluster, batch: Batch) -> None:
-        """Sends the batch. This runs after the tasks that are ready now, so they can still join."""
+        """Sends the batch. Asyncio tasks that are already runnable run first, and can join it."""
         if self._open is batch:
             self._open = None
         if len(batch) == 1:
@@ -85,15 +85,17 @@ class AsyncHistories:
             body = (await acall(Scope(cluster), transaction_of([*batch.values()]), {})).body
         except Unavailable:
             raise
-        except HoldfastError:  # Each read gets its own error, or succeeds alone.
+        except HoldfastError:  # Each read is then resent by itself, and gets its own result.
             body = None
         match body:
             case {"results": list(results)} if len(results) == len(batch):
-                # Resolve here, not in _end(): each iteration of a busy loop delays the first token.
+                # Resolve the futures now: _end() runs one loop iteration later, and in a busy loop
+                # that would delay the start of each handler's answer.
                 for future, result in zip(batch, results, strict=True):
                     if not future.done():
                         future.set_result(result)
-            # The pages are too large together, a read was rejected, or a proxy blocks transactions.
+            # Stop batching for a while: the pages are too large together, a read was rejected, or a
+            # proxy blocks transactions.
             case _:
                 self._batches_from = now() + UPGRADE_CHECK_MS
 

@@ -23,12 +23,12 @@ class RequestInfo:
     headers: dict[str, str] = field(default_factory=dict)
     """Headers that the hook adds here are sent with every attempt."""
     status: int | None = None
-    """Set when the call has succeeded. Otherwise, the error has the status."""
+    """The HTTP status, set if the call succeeds. After a failure, read it from the exception."""
 
 
 @contextmanager
 def _around(manager: object, name: str) -> Iterator[None]:
-    """Enters `manager`, but does not let it suppress an exception: there would be no result."""
+    """Enters `manager`, but ignores its request to suppress an exception: callers need a result."""
     if not isinstance(manager, AbstractContextManager):
         raise InvalidArgument(name, "must return a plain context manager: use @contextmanager")
     manager.__enter__()
@@ -49,7 +49,8 @@ def _around_call(hook: Hook, request: RequestInfo) -> Iterator[None]:
 
 @contextmanager
 def _around_background_call(hook: Hook, request: RequestInfo) -> Iterator[None]:
-    """Only logs a hook's exception: no caller could catch it, and a lease or result is at stake."""
+    """Like _around_call(), but only logs the hook's exceptions."""
+    # No caller could catch them, and a failed background call could lose a lease or a result.
     has_begun, failure = False, None
     try:
         with _around_call(hook, request):

@@ -12,9 +12,9 @@ from ._version import __version__
 
 USER_AGENT = f"holdfast-client-python/{__version__}"
 PIECE_BYTES = 1 << 16
-# Calls in flight per queue. Further calls wait for a slot. Streams and polls are not limited.
+# Requests in flight per queue. Streams, long polls and urgent requests bypass the queues.
 MOST_CALLS = 100
-FAILURES = (OSError,)  # Includes timeouts and TLS errors.
+FAILURES = (OSError,)  # The exceptions that fail an attempt, including timeouts and TLS errors.
 
 
 class ProtocolError(ConnectionError):
@@ -30,20 +30,20 @@ class TimeLimits:
     """Extra time allowed between the last byte sent and the response headers."""
     deadline: float = math.inf
     patience_ms: Callable[[], float] = lambda: 0
-    """Returns how long to wait for a slow cluster. The longer of this and `silence_ms` applies."""
+    """Returns the timeout for a slow cluster, which replaces `silence_ms` if it is longer."""
 
     def _end_after(self, began: float) -> float:
         return min(began + max(self.silence_ms, self.patience_ms()), self.deadline)
 
     def next_end(self) -> float:
-        """The time by which a connection must be open, or the next piece of the body arrive."""
+        """The deadline for opening a connection, or for receiving the next piece of the body."""
         return self._end_after(now())
 
     def end_after_sending(self) -> float:
         return self._end_after(now() + self.response_ms)
 
     def ends_of_wait(self) -> Iterator[float]:
-        """Yields `end_after_sending()`, then a later time whenever `patience_ms()` has risen."""
+        """Yields the deadline for the response, then a later one if `patience_ms()` has risen."""
         began, end = now() + self.response_ms, -math.inf
         while (later := self._end_after(began)) > end:
             yield (end := later)
@@ -62,7 +62,7 @@ class Request:
         headers = {"host": endpoint.authority, "user-agent": USER_AGENT, **self.headers}
         if authorization is not None:
             headers["authorization"] = authorization
-        # Forwarded headers must not change where the body ends.
+        # Override any framing headers that the application passed in: they could corrupt the body.
         headers.pop("transfer-encoding", None)
         if self.method not in ("GET", "HEAD") or "content-length" in headers:
             headers["content-length"] = str(len(self.body or b""))
@@ -73,7 +73,7 @@ class Request:
         return ("\r\n".join(lines) + "\r\n\r\n").encode()
 
     def pieces(self, endpoint: Endpoint, authorization: str | None) -> Iterator[bytes]:
-        """The bytes to send. A small request is one piece, and so one packet."""
+        """Splits the request into chunks to send. A small request is one chunk, to save packets."""
         body = self.body or b""
         rest = (body[at : at + PIECE_BYTES] for at in range(PIECE_BYTES, len(body), PIECE_BYTES))
         return chain([self._head(endpoint, authorization) + body[:PIECE_BYTES]], rest)

@@ -1,4 +1,4 @@
-"""Keeps idle connections for reuse. The cost of an operation does not grow with their number."""
+"""Keeps idle connections for reuse. Adding or taking one costs constant time."""
 
 import select
 from collections import deque
@@ -12,14 +12,15 @@ from ._time import now
 
 Connection = TypeVar("Connection")
 
-# Shorter than the idle time after which nodes and most balancers close a connection.
+# Idle connections expire after this time, before nodes and most load balancers would close them.
 LONGEST_IDLE_MS = 25_000
-# The limit per endpoint, applied separately to reserved connections. It leaves room for long polls.
+# Idle connections kept per endpoint, and as many again for locks and leases. It exceeds MOST_CALLS
+# because long polls need connections too.
 MOST_IDLE = 2 * MOST_CALLS
 
 
 def is_stale(descriptor: int) -> bool:
-    """An idle socket is readable only if the server has closed it, or is about to."""
+    """True if an idle socket is unusable. Readable means that the server is closing it."""
     if descriptor < 0:
         return True
     if not hasattr(select, "poll"):  # On Windows.
@@ -39,7 +40,7 @@ class Idle(Generic[Connection]):
         self._queues: dict[tuple[Endpoint, bool], deque[tuple[float, Connection]]] = {}
 
     def add(self, endpoint: Endpoint, is_reserved: bool, connection: Connection) -> bool:
-        """Returns False if there is no room."""
+        """Keeps the connection for reuse. Returns False if the endpoint's pool is full."""
         queue = self._queues.setdefault((endpoint, is_reserved), deque())
         if has_room := len(queue) < MOST_IDLE:
             queue.append((now(), connection))

@@ -1,4 +1,4 @@
-"""HTTP for asyncio. _io_sync.py has the same names for the blocking client."""
+"""The asyncio HTTP transport. _io_sync.py is its counterpart for the blocking client."""
 
 import asyncio
 import math
@@ -68,7 +68,7 @@ class _Queue:
     def __init__(self) -> None:
         self.places = asyncio.Semaphore(MOST_CALLS)
         self.last_end = -math.inf
-        """The deadline of the last call that had to wait."""
+        """The deadline of the call that most recently had to wait in this queue."""
 
 
 class _Connections:
@@ -110,7 +110,8 @@ class _Connections:
             return await connect_tcp(endpoint.host, endpoint.port)
         assert self._trust is not None
         try:
-            # HTTP marks the end of a message itself, so servers often omit the TLS shutdown.
+            # Accept a close without a TLS shutdown, which HTTP servers often omit. HTTP marks the
+            # end of a message itself.
             return await connect_tcp(
                 endpoint.host, endpoint.port, ssl_context=self._trust, tls_standard_compatible=False
             )
@@ -145,7 +146,7 @@ class AsyncPools:
 
 
 async def prepare_token(call: "Call") -> None:
-    """Prefetches a background call's token, so a slow token function blocks no thread or slot."""
+    """Fetches a background call's token first, so a slow token function holds no request slot."""
     if call.caller is None:
         return
     timer = asyncio.get_running_loop().call_later(SLOW_TOKEN_MS / 1000, call.on_wait)
@@ -210,7 +211,8 @@ class AsyncExchange:
                 async with until(limits.end_after_sending()):
                     await connection.stream.send(piece)
         except (*_DISCONNECTS, ssl.SSLError):
-            response.keeps_alive = False  # The server may have responded before it disconnected.
+            # Ignore the error and read on: the server may have responded before it disconnected.
+            response.keeps_alive = False
         for end in limits.ends_of_wait():
             with suppress(TimeoutError):
                 async with until(end):

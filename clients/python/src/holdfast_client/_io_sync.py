@@ -1,4 +1,4 @@
-"""HTTP for the blocking client. _io_async.py has the same names for asyncio."""
+"""The blocking HTTP transport. _io_async.py is its counterpart for asyncio."""
 
 import math
 import os
@@ -54,7 +54,7 @@ class _Connection:
 
 def _addresses_of(host: str, port: int) -> list[tuple[str, int]]:
     rows: list[Any] = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
-    # A link-local IPv6 address needs its scope.
+    # Append the scope id to a link-local IPv6 address, which is unusable without it.
     return [(f"{ip}%{v6[1]}" if v6 and v6[1] else ip, port) for *_, (ip, port, *v6) in rows]
 
 
@@ -62,7 +62,7 @@ class _Queue:
     def __init__(self) -> None:
         self.places = threading.Semaphore(MOST_CALLS)
         self.last_end = -math.inf
-        """The deadline of the last call that had to wait."""
+        """The deadline of the call that most recently had to wait in this queue."""
 
 
 class _Connections:
@@ -77,7 +77,7 @@ class _Connections:
 
     @staticmethod
     def _close_all(connections: set[_Connection]) -> None:
-        """Closes the sockets without sending anything, so a forked child cannot harm its parent."""
+        """Closes the sockets without a shutdown, so a forked child cannot break its parent's."""
         for connection in list(connections):
             connection.stream.close()
 
@@ -115,7 +115,7 @@ class _Connections:
         return _Connection(endpoint, stream)
 
     def _connect(self, endpoint: Endpoint, end: float) -> socket.socket:
-        """Divides the time among a name's addresses, and begins with the one that last worked."""
+        """Tries each of the host's addresses, last working one first, with a share of the time."""
         working = self._working.get(endpoint)
         addresses = _addresses_of(endpoint.host, endpoint.port)
         errors: list[OSError] = []
@@ -128,7 +128,7 @@ class _Connections:
             else:
                 self._working[endpoint] = address
                 return stream
-        # A timeout takes precedence, because it gives the next attempt more time.
+        # Prefer to raise a timeout, because only that increases the next attempt's time limit.
         raise max(errors, key=lambda error: isinstance(error, TimeoutError))
 
 
@@ -198,7 +198,8 @@ class Exchange:
             for piece in pieces:
                 connection.send(piece, limits.end_after_sending())
         except (ConnectionError, ssl.SSLError):
-            response.keeps_alive = False  # The server may have responded before it disconnected.
+            # Ignore the error and read on: the server may have responded before it disconnected.
+            response.keeps_alive = False
         for end in limits.ends_of_wait():
             with suppress(TimeoutError):
                 while not response.status:

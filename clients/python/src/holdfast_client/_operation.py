@@ -1,4 +1,4 @@
-"""An operation is a request before it is sent, by itself or in a transaction."""
+"""Defines Operation: an unsent request, which can be sent by itself or in a transaction."""
 
 import base64
 import json
@@ -22,7 +22,7 @@ class Operation:
     path: str
     """Relative to the namespace, unless it begins with a slash. Percent-encoded, with the query."""
     kind: Literal["read", "write", "repeatable"]
-    """A read changes nothing. A repeatable write needs no idempotency key."""
+    """"repeatable" is a write that is safe to execute twice, and so gets no idempotency key."""
     headers: Mapping[str, str] = field(default_factory=dict)
     body: bytes | None = None
     is_json: bool = True
@@ -32,13 +32,13 @@ class Operation:
     is_urgent: bool = False
     """If True, the request bypasses the call queue, so its sender must limit concurrency."""
     item_key: str | None = None
-    """The key that is read, for a fallback to `read_items` if a gateway strips the headers."""
+    """For a GET of an item, its key. Used to retry via `read_items` if a gateway strips headers."""
     queue: QueueName = "calls"
     """The queue in which a non-urgent request waits while too many requests are in flight."""
     affinity: Affinity | None = None
     """Keeps the requests of one lock or worker instance at the same endpoint."""
     extension_ms: float = 0
-    """Extends the call's deadline in place of `wait_ms`."""
+    """If not 0, the call's deadline is extended by this time instead of by `wait_ms`."""
 
 
 def given(options: Options, name: str, default: Any = None) -> Any:
@@ -110,7 +110,7 @@ def _encode_step(step: Operation, fence: str | None) -> bytes:
 
 
 def transaction_of(steps: Sequence[Operation], fence: str | None = None) -> Operation:
-    """Combines operations into one transaction. `fence` is attached to the first write."""
+    """Combines operations into one transaction. Its first write gets `fence` as Task-Epoch."""
     first = next((i for i, step in enumerate(steps) if step.method not in ("GET", "CHECK")), None)
     ops = b",".join(
         _encode_step(step, fence if i == first else None) for i, step in enumerate(steps)

@@ -11,7 +11,7 @@ class Unset(enum.Enum):
 
 
 UNSET: Final = Unset.UNSET
-"""Leaves a field out, where None would mean null."""
+"""Pass UNSET to omit a field from the request. Passing None would send null."""
 
 Consistency = Literal["linearizable", "own-writes", "stale"]
 SessionStatus = Literal["active", "paused", "closed"]
@@ -230,7 +230,8 @@ class RequestOptions(SessionConditions, TransactionOptions, total=False):
     body: Any
 
 
-# These types add to an operation's fields the options for a direct call or for a transaction.
+# Each type below combines an operation's fields with the options of a direct call or, if its name
+# ends in Step, with those of an operation in a transaction.
 class ConditionsWrite(Conditions, WriteOptions): ...
 
 

@@ -19,9 +19,9 @@ from ._errors import HoldfastError, InvalidArgument
 
 FLAG = "_holdfast_outage"
 LONGEST_RETRY_AFTER_MS = 60_000
-# Providers send these with status 429 too, but waiting does not help.
+# A 429 that matches this pattern is not an outage, because waiting does not help.
 PERMANENT = re.compile("insufficient_quota|exceeded your current quota|request too large", re.I)
-# Providers report these inside a stream that began with status 200.
+# The error codes of an outage that providers report inside a stream that began with status 200.
 OVERLOAD_CODES = (
     "overloaded_error",
     "rate_limit_error",
@@ -30,7 +30,7 @@ OVERLOAD_CODES = (
     "server_is_overloaded",
 )
 CODE_FIELDS = ("type", "code")
-# Errors of these classes need no status or cause.
+# An error of these classes counts as an outage even without an HTTP status or a network error.
 OUTAGE_CLASSES = {
     "TimeoutError",
     "TimeoutException",  # HTTPX.
@@ -55,15 +55,16 @@ class Outage:
 def flag_outage(error: Error) -> Error:
     """Returns the same error, and flags it if it shows that the provider is unavailable.
 
-    A worker with `outage_ms` lets the task wait after a flagged error. Each try runs the handler
-    again, so flag only the error of a model call, and only if the handler then repeats no tool.
+    A worker with `outage_ms` delays the task after a flagged error, and then runs the whole handler
+    again. So flag only the errors of model calls, and only if a rerun repeats no tool call.
     """
     if not isinstance(error, BaseException):
         raise InvalidArgument("error", "must be an exception")
     chains = [*chains_of(error)]
     is_ours = any(isinstance(link, HoldfastError) for chain in chains for link in chain)
-    if isinstance(error, Exception) and not is_ours:  # A cancellation is not an Exception.
-        # One member of a group suffices: that address or fallback model may recover.
+    # Never flag a cancellation (which is not an Exception), or an error caused by Holdfast.
+    if isinstance(error, Exception) and not is_ours:
+        # Flag a group if any member shows an outage: that address or fallback model may recover.
         chain = next(filter(_shows_outage, chains), None)
         if chain is not None:
             delay_ms = next(filter(None, map(_retry_after_ms_of, chain)), 0)
@@ -97,7 +98,7 @@ def _shows_outage(chain: Chain) -> bool:
 def _is_overload_or_timeout(error: BaseException) -> bool:
     fields = vars(error)
     body = fields.get("body")
-    # OpenAI's SDK removes the outer object of the body, and Anthropic's keeps it.
+    # OpenAI's SDK unwraps the body's `error` member and Anthropic's does not, so check both.
     sources = [fields, body, body.get("error") if isinstance(body, Mapping) else None]
     codes = [
         each.get(name) for each in sources if isinstance(each, Mapping) for name in CODE_FIELDS
@@ -107,7 +108,7 @@ def _is_overload_or_timeout(error: BaseException) -> bool:
 
 
 def _is_permanent(error: BaseException) -> bool:
-    # HTTPX and Requests keep the body here. The public `text` would read a stream, or raise.
+    # Read the body from `_content` (HTTPX, Requests): `text` could consume a stream, or raise.
     content = attribute_of(attribute_of(error, "response"), "_content")
     return PERMANENT.search(f"{error} {vars(error).get('body')} {content}") is not None
 
@@ -123,6 +124,6 @@ def _retry_after_ms_of(error: BaseException) -> float | None:
                 return unit_ms * float(texts[name])
         if (until_date_ms := parse_retry_after(texts.get("retry-after", ""))) is not None:
             return until_date_ms
-    # Pydantic AI sets this, also from the body of a Google error.
+    # Pydantic AI sets `retry_after`, even for Google, which sends the delay in the body.
     seconds = vars(error).get("retry_after")
     return 1000 * seconds if isinstance(seconds, int | float) else None

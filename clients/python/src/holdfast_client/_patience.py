@@ -1,8 +1,8 @@
-"""Distinguishes a slow cluster from a frozen node, by the client's recent response times.
+"""Adapts timeouts to recent response times, to tell a slow cluster from a frozen node.
 
-A node executes a request even if its client has left, so a client that retries too early multiplies
-the load. A frozen node sends no responses, and a single slow response is ignored, so neither
-extends any wait.
+A node executes a request even if its client has left, so early retries multiply the load. Timeouts
+therefore grow when several responses are slow. A frozen node sends no responses, so it does not
+raise them.
 """
 
 import math
@@ -25,7 +25,7 @@ class ResponseTimes:
 
     def __init__(self) -> None:
         self._longest = [0.0, 0.0, 0.0], 0.0
-        """The three longest times, ascending, and the time from which they decay."""
+        """The three longest response times, ascending, and the time at which their decay began."""
         self._moved_at = -math.inf
 
     def patience_ms(self) -> int:
@@ -52,11 +52,11 @@ class ResponseTimes:
 class Affinity:
     """The preferred endpoint for the requests of one lock or one worker instance.
 
-    They use reserved connections, and return to the endpoint that last responded, because a new
-    connection is slowest when the cluster is overloaded.
+    These requests have their own connections, and return to the endpoint that last responded,
+    because opening a connection is especially slow when the cluster is overloaded.
     """
 
     most_patience_ms: float
     """Caps the wait for a slow node, so that enough of the TTL is left to try another."""
     index: int | None = None
-    """The endpoint's index. None if the last attempt failed or exceeded `most_patience_ms`."""
+    """The endpoint's index. None if the last attempt failed or took over `most_patience_ms`."""

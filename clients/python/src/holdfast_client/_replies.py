@@ -19,7 +19,7 @@ WITHOUT_BODY = re.compile(r"DELETE |POST .*/(touch|release)$|POST /v1/namespaces
 
 
 class ItemsReply(Reply):
-    """The response to `read_items`, in place of an item's value."""
+    """A response to `read_items`, which a call returns if its GET of an item lost its headers."""
 
 
 def is_from_node(
@@ -27,7 +27,8 @@ def is_from_node(
 ) -> bool:
     """Whether a node sent the response. Checks the body if a proxy has stripped the headers."""
     content_type = headers.get("content-type", "")
-    if content_type.startswith("text/html"):  # A web server may answer any path with HTML.
+    # HTML for an API path comes from some other web server.
+    if content_type.startswith("text/html"):
         return not path.startswith("/v1/")
     if "holdfast-revision" in headers or method == "HEAD" or not path.startswith("/v1/namespaces/"):
         return True
@@ -41,7 +42,7 @@ def is_from_node(
 
 
 def may_be_value(headers: Mapping[str, str], body: bytes) -> bool:
-    """Whether a response looks like an item's value, from which a gateway removed the headers."""
+    """Whether the response may be an item's value whose Holdfast headers a gateway has stripped."""
     kind = headers.get("content-type")
     return "holdfast-revision" not in headers and (
         kind.startswith("application/") if kind else not body

@@ -1,4 +1,4 @@
-"""Collects the responses of one connection from httptools, the binding of the llhttp parser."""
+"""Parses the HTTP responses of one connection with httptools, the binding of llhttp."""
 
 import re
 
@@ -16,11 +16,10 @@ _LENGTH = re.compile(rb"(?im)^content-length:(.*)\n")
 
 
 def _repair(data: bytes) -> bytes | None:
-    """Rewrites headers that proxies send and llhttp rejects.
+    """Rewrites headers that proxies send and llhttp rejects. None until all headers have arrived.
 
-    Returns None until the final response's headers are complete. RFC 9112 requires a client to
-    accept folded lines, and RFC 9110 allows it to accept a repeated Content-Length. Some firewalls
-    put control bytes into their cookies.
+    It unfolds folded lines (as RFC 9112 requires), merges repeated Content-Length headers (as RFC
+    9110 allows), and replaces control bytes, which some firewalls put into their cookies.
     """
     heads, start = [], 0
     while end := _END_OF_HEAD.search(data, start):
@@ -36,7 +35,7 @@ def _repair(data: bytes) -> bytes | None:
 
 
 class _SurplusData(Exception):
-    """Stops the parser at data that follows the response."""
+    """Raised in a parser callback to stop parsing if data follows the end of the response."""
 
 
 class ResponseReader:
@@ -50,7 +49,7 @@ class ResponseReader:
 
     def _new_parser(self) -> httptools.HttpResponseParser:
         parser = httptools.HttpResponseParser(self)
-        # RFC 9112 lets a client accept these, and some proxies send them.
+        # Tolerate these deviations, as RFC 9112 allows, because some proxies send them.
         parser.set_dangerous_leniencies(
             lenient_chunked_length=True,
             lenient_optional_cr_before_lf=True,
@@ -60,17 +59,17 @@ class ResponseReader:
 
     def expect(self, request: Request) -> None:
         self.is_complete = False
-        # After HEAD, the parser still expects a body: it does not know the method.
+        # After a HEAD request, replace the parser: it still expects that response's body.
         if self._is_head:
             self._parser = self._new_parser()
         self._is_head = request.method == "HEAD"
         self._pieces: list[bytes] = []
         self._head_bytes = 0
         self._received = b""
-        """The raw bytes, kept for `_repair()` until the final response's headers are complete."""
+        """The raw bytes, kept for `_repair()` until a non-1xx response's headers are parsed."""
         self._needs_repair = False
         self.status = 0
-        """The HTTP status, or 0 until the final response's headers are complete."""
+        """The HTTP status, or 0 until the headers of a non-1xx response are parsed."""
         self.headers: dict[str, str] = {}
         self.keeps_alive = "close" not in request.headers.get("connection", "").lower()
 
@@ -88,7 +87,7 @@ class ResponseReader:
         return b"".join(pieces) or None
 
     def feed(self, data: bytes) -> None:
-        """Empty data means that the server has closed the connection."""
+        """Parses received bytes. Empty `data` means that the server has closed the connection."""
         if not data:
             self._end()
             return
@@ -99,7 +98,7 @@ class ResponseReader:
         if self._needs_repair and not self.status and (repaired := _repair(self._received)):
             self._parser = self._new_parser()
             self._parse(repaired)
-        # This also limits trailers and chunk extensions.
+        # Limit the bytes received without any body data: headers, trailers and chunk extensions.
         self._head_bytes = self._head_bytes + len(data) if self.needs_data else 0
         if self._head_bytes > LONGEST_HEAD:
             raise ProtocolError(f"the response has more than {LONGEST_HEAD} bytes of headers")
@@ -115,7 +114,7 @@ class ResponseReader:
                 self._needs_repair = True
                 return
             self.keeps_alive = False
-            # A signal handler can raise an exception, such as KeyboardInterrupt, in a callback.
+            # Re-raise an exception from inside a callback, such as a signal's KeyboardInterrupt.
             if is_of_callback and not self._has_surplus:
                 raise error.__context__ or error from None
             if not self.is_complete:
@@ -141,7 +140,7 @@ class ResponseReader:
         self.headers = {}  # Discard the headers of a preceding 1xx response.
 
     def on_header(self, name: bytes, value: bytes) -> None:
-        if not self.status:  # Otherwise, it is a trailer.
+        if not self.status:  # Ignore trailers, which arrive after the status is set.
             self.headers[name.decode("latin-1").lower()] = value.strip().decode("latin-1")
 
     def on_headers_complete(self) -> None:

@@ -153,7 +153,7 @@ class Waiting:
 
 @dataclass(frozen=True)
 class TaskChange:
-    """A task as the followers of its session see it."""
+    """A task's status, as a session's stream reports it."""
 
     id: str
     agent_id: str
@@ -219,7 +219,7 @@ class ChildOutcome:
 
 
 OWN_RECORDS = "$holdfast/"
-"""The prefix of the steps that the library stores for itself. docs/api/steps.md describes them."""
+"""The name prefix of the library's internal step records. docs/api/steps.md describes them."""
 
 
 @dataclass(frozen=True)
@@ -369,7 +369,7 @@ class Rewind:
 
 @dataclass(frozen=True)
 class Draft:
-    """Keep the draft's first `from_` parts, and append `parts`. An empty result ends the draft."""
+    """Keep the draft's first `from_` parts, and append `parts`. A draft with no parts has ended."""
 
     id: str
     from_: int
@@ -391,7 +391,7 @@ class Changes:
 
 @dataclass(frozen=True)
 class Mark:
-    """No further change that matches the filters has occurred up to this revision."""
+    """The feed has delivered all changes that match the filters, up to this revision."""
 
     revision: int
 
@@ -430,7 +430,7 @@ def _converter_of(name: str) -> Callable[[Any], Any] | None:
 
 @functools.cache
 def _members_of(kind: Any) -> list[tuple[str, str, str, Callable[[Any], Any] | None]]:
-    """For each field: its name, its JSON member, the member for bytes, and its conversion."""
+    """Returns, per field of `kind`: its name, JSON key, JSON key if base64, and converter."""
     names = [field.name for field in dataclasses.fields(kind)]
     return [(name, name.removesuffix("_"), f"{name}_base64", _converter_of(name)) for name in names]
 

@@ -34,7 +34,7 @@ class Endpoint:
 
     @property
     def url_with_port(self) -> str:
-        """The URL with an explicit port, because HOLDFAST_ENDPOINTS defaults to port 7080."""
+        """The URL with an explicit port, for HOLDFAST_ENDPOINTS, where no port would mean 7080."""
         host = self.authority.removesuffix(f":{self.port}")
         return f"{self.scheme}://{host}:{self.port}{self.prefix}"
 
@@ -67,7 +67,9 @@ def _parse_endpoint(word: str, scheme: str, is_variable: bool) -> Endpoint:
         raise refusal from error
     if url.scheme not in ("http", "https") or not url.hostname or re.search(r"[^!-~]|[?#]", word):
         raise refusal
-    if port is None:  # The CLI reads the same variable, and defaults to port 7080 even in a URL.
+    # The default port is 7080, except in a URL. In HOLDFAST_ENDPOINTS, a URL without a path also
+    # defaults to 7080, as it does for the CLI.
+    if port is None:
         is_url = "://" in word and (url.path.strip("/") or not is_variable)
         port = (443 if url.scheme == "https" else 80) if is_url else DEFAULT_PORT
     return Endpoint(url.scheme, url.hostname, port, url.path.rstrip("/"))
@@ -121,7 +123,7 @@ def authorizer_of(token: Any) -> Callable[[bool], str | None]:
 
 
 def trust_of(ca: Certificates) -> ssl.SSLContext:
-    """Trusts only these certificates. Tolerates surrounding text and mangled line breaks."""
+    """Returns a TLS context that trusts only `ca`. Tolerates extra text and mangled newlines."""
     try:
         if isinstance(ca, str) and "-----BEGIN" in ca:
             text = ca

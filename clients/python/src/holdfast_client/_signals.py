@@ -11,7 +11,7 @@ NUMBERS = (signal.SIGINT, signal.SIGTERM)
 
 _replaced: dict[int, Any] = {}
 _callbacks: list[Callable[[], object]] = []
-_forking = threading.local()  # `mask`: the signals that this thread had blocked before its fork.
+_forking = threading.local()  # `mask` saves the thread's signal mask during a fork.
 
 
 def _on_signal(number: int, frame: object) -> None:
@@ -21,7 +21,7 @@ def _on_signal(number: int, frame: object) -> None:
 
 def _restore() -> None:
     for number, handler in _replaced.items():
-        if signal.getsignal(number) is _on_signal:  # Otherwise the application has set its own.
+        if signal.getsignal(number) is _on_signal:  # Keep a handler that the application set later.
             signal.signal(number, signal.SIG_DFL if handler is None else handler)
     _replaced.clear()
     _callbacks.clear()
@@ -43,7 +43,7 @@ def handling_signals(callback: Callable[[], object]) -> Iterator[None]:
 
 
 def _before_fork() -> None:
-    """Blocks the signals: Python would drop one that arrives before the child restores handlers."""
+    """Blocks the signals during a fork, or the child could lose one before _restore() has run."""
     if _replaced:
         _forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, NUMBERS)
 

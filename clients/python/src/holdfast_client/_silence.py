@@ -19,7 +19,8 @@ class SilenceLimit:
     """
 
     def __init__(self) -> None:
-        self._base_ms = math.inf  # The undoubled limit, from the last announced heartbeat interval.
+        # The limit before any doubling: MISSED_HEARTBEATS times the announced interval.
+        self._base_ms = math.inf
         self._factor = 1
         self._read_at = self._silent_at = 0.0
 

@@ -19,14 +19,15 @@ from ._rows import ChildOutcome, Signal
 
 Work = Callable[[Step], object]
 
-# The pause after a rejected call, so that a loop that swallows RunEnded cannot starve other
-# threads.
+# The pause when a step or wait raises immediately. Without it, a handler that catches RunEnded in a
+# loop would starve other threads.
 REFUSAL_PAUSE_S = 0.001
 
 
 def _block(request: Future[None] | None) -> None:
     if request is not None:
-        with suppress(CancelledError):  # The run is over, which the next call of Steps reports.
+        # Cancelled if the run has ended. Steps then raises RunEnded.
+        with suppress(CancelledError):
             request.result()
 
 
@@ -103,7 +104,7 @@ async def _apending(
                 await asyncio.sleep(0)
             yield
     except RunEnded:
-        # The handler may never await this task, so suppress asyncio's warning about its exception.
+        # Suppress asyncio's "exception was never retrieved": the handler may not await this branch.
         if (task := asyncio.current_task()) is not None:
             task.remove_done_callback(_mark_handled)
             task.add_done_callback(_mark_handled)
@@ -125,8 +126,8 @@ async def _aexecute(step: Step, work: Work) -> Outcome:
 class _Shield:
     """Postpones the caller's cancellation until the end of the block.
 
-    With asyncio.shield(), a TaskGroup would exit while its steps still execute, and the handler
-    would close the resources that they use.
+    asyncio.shield() is not enough: a TaskGroup would exit while its steps still execute, and the
+    handler would close the resources that they use.
     """
 
     def __init__(self) -> None:
@@ -153,8 +154,9 @@ class _Shield:
 
 
 def _outcome_of(body: asyncio.Task[Outcome]) -> Outcome:
-    """Returns the step's outcome. Cancellation by a loop's shutdown is not a step failure."""
-    if body.exception() is not None:  # A KeyboardInterrupt, which the loop has already raised.
+    """Returns the step's outcome. Re-raises a cancellation, so a loop's shutdown fails no step."""
+    # Only a KeyboardInterrupt escapes from the body. The loop has already raised it, so release.
+    if body.exception() is not None:
         return Outcome(error=Release())
     outcome = body.result()
     if body.cancelling() and isinstance(outcome.error, asyncio.CancelledError):
@@ -164,7 +166,7 @@ def _outcome_of(body: asyncio.Task[Outcome]) -> Outcome:
 
 async def arun_step(steps: Steps, name: str, work: Work, retries: Retries) -> Any:
     async with _apending(steps, "step", name, work, retries):
-        # Cancellation is deferred until the step's turn, so it acts at the same point in each run.
+        # Defer cancellation until the outcome is delivered, so a replay sees it at that point too.
         with _Shield() as shield:
             if (step := steps.begin(name)) is not None:
                 body = thread.spawn(_aexecute(step, work))

@@ -7,7 +7,8 @@ FIRST_PAUSE_MS = 50
 LONGEST_PAUSE_MS = 2000
 UPGRADE_CHECK_MS = 60_000  # How long to wait before retrying a feature that an older node rejected.
 
-random = SystemRandom().random  # Not the default generator, which applications may seed.
+# Not the default generator: if applications seed it, all their processes get the same jitter.
+random = SystemRandom().random
 
 
 def now() -> float:

@@ -17,7 +17,8 @@ from ._handlers import LoopHandlers, ThreadHandlers
 from ._io_async import cleaning_up
 from ._signals import handling_signals
 
-# A signal that the kernel delivers to another thread is handled only when the main thread wakes.
+# How often a waiting main thread wakes up. Python handles signals only in that thread, and does not
+# wake it if the kernel delivers a signal to another one.
 SIGNAL_CHECK_S = 0.25
 
 
@@ -27,7 +28,7 @@ def _wait_for(future: Future[None]) -> None:
 
 
 class Worker:
-    """Starts with `run()` or `serve()`. Both raise an error if the cluster rejects the worker."""
+    """Runs an agent's tasks. `run()` and `serve()` raise if the cluster rejects the worker."""
 
     def __init__(
         self,
@@ -45,11 +46,11 @@ class Worker:
         self._is_closed = False
 
     def run(self) -> None:
-        """Blocks until the worker is closed.
+        """Runs the worker, and blocks until it is closed.
 
         SIGTERM or SIGINT closes the worker, and a second signal ends the grace period.
         """
-        # An atomic counter: a second signal can interrupt the first one's handler.
+        # count() is atomic, which matters if a second signal interrupts the first one's handler.
         signals = itertools.count()
         with handling_signals(lambda: self.close(at_once=next(signals) > 0 or self._is_closed)):
             if self._is_async:
@@ -65,9 +66,9 @@ class Worker:
             serving.result()
 
     async def serve(self) -> None:
-        """Returns when the worker is closed.
+        """Runs the worker until it is closed.
 
-        Cancelling this call closes the worker, and a second cancellation ends the grace period.
+        Cancelling this call closes the worker. Cancelling it again cuts the grace period short.
         """
         cancellation = None
         with self._started() as future:
@@ -84,10 +85,10 @@ class Worker:
             raise cancellation
 
     def close(self, *, at_once: bool = False) -> None:
-        """Begins to close the worker, from any thread, and does not wait.
+        """Begins to close the worker, and returns immediately. Any thread may call this.
 
-        The worker takes no more tasks, waits for its handlers for the grace period unless
-        `at_once`, stops those still running, and unregisters. That takes at most 5 s more.
+        The worker takes no more tasks, and waits up to `grace_ms` for its handlers, unless
+        `at_once` is True. Within 5 s more, it stops the remaining handlers and unregisters.
         """
         self._is_closed = True
         if isinstance(self._handlers, LoopHandlers):
