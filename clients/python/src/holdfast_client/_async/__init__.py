@@ -1,1 +1,1 @@
-"""The code that does network I/O. The blocking version is generated from the asyncio version."""
+"""The API's methods and streams. The blocking version is generated from the asyncio version."""

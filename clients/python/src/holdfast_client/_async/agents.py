@@ -21,7 +21,7 @@ def _path_of(id: str, rest: str = "") -> str:
 
 
 class AsyncAgents:
-    """An agent is a kind of worker, with its queue. Its first task or worker creates it."""
+    """An agent is a kind of worker, with a task queue. Its first task or worker creates it."""
 
     def __init__(self, scope: Scope) -> None:
         self._scope = scope
@@ -47,7 +47,7 @@ class AsyncAgents:
         return await self._write("PATCH", id, fields)
 
     async def delete(self, id: str, **options: Unpack[opt.ConditionsWrite]) -> bool:
-        """Returns False if the agent is absent. Raises Conflict while it has tasks or workers."""
+        """Deletes the agent. False if it is absent. Raises Conflict if it has tasks or workers."""
         operation = build.plain("DELETE", _path_of(id), options, check.CONDITIONS, check.WRITE)
         return await call_unless_absent(self._scope, operation, options) is not None
 
@@ -68,7 +68,7 @@ class AsyncAgents:
         return None if reply is None else load_summary(reply.body)
 
     def instances(self, id: str, **options: Unpack[opt.ListOptions]) -> AsyncRows[Instance]:
-        """The agent's live workers."""
+        """Lists the agent's live workers."""
         return AsyncRows(self._scope, _path_of(id, "/instances"), Instance, options, {})
 
     async def retry(self, id: str, **options: Unpack[opt.BulkByError]) -> int:
@@ -96,8 +96,8 @@ class AsyncAgents:
         path = _path_of(id, f"/{action}")
         newest = {**options, "consistency": "linearizable"}
         agent = await call(self._scope, read(_path_of(id)), newest)
-        # Agents have this field from feature level 3. Earlier releases would ignore a retry's
-        # filter.
+        # Require feature level 3, which adds `manual` to agents. Earlier releases would ignore the
+        # filter of a retry, and retry all failed tasks.
         if "manual" not in agent.body:
             target = self._scope.cluster.base + path
             message = f"POST {target}: this requires feature level 3; upgrade the cluster"

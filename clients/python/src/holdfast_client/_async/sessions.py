@@ -52,7 +52,7 @@ class AsyncSessions:
         return await self._write("PUT", _path_of(id), fields, check.SESSION_CONDITIONS)
 
     async def get(self, id: str | None, **options: Unpack[opt.ReadOptions]) -> Session | None:
-        """None if the session does not exist, or was deleted."""
+        """Returns the session, or None if it does not exist or was deleted."""
         reply = await call_unless_absent(self._scope, build.get(_path_of(id), options), options)
         return None if reply is None else load(Session, reply.body)
 

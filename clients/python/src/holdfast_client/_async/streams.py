@@ -18,7 +18,7 @@ from .._time import Backoff, has_passed, now
 from .call import read_body
 from .rows import AsyncRows
 
-TURN_MS = 10  # After a late timeout, the extra time to read data that arrived in the meantime.
+TURN_MS = 10  # Extra time to read pending data after a timer has fired late.
 SHORTEST_MS = 5000  # A stream that ends sooner counts as a failure, so reconnects back off.
 
 
@@ -42,7 +42,8 @@ async def _next_piece(exchange: AsyncExchange, limits: TimeLimits) -> bytes | No
     for end in limits.ends_of_wait():
         with suppress(TimeoutError):
             return await exchange.read(TimeLimits(end - now()))
-        if has_passed(end + 1):  # The timer was late, so the process was blocked.
+        # A late timer means that the process was blocked, so check for data before timing out.
+        if has_passed(end + 1):
             with suppress(TimeoutError):
                 return await exchange.read(TimeLimits(TURN_MS))
     raise TimeoutError
@@ -53,7 +54,7 @@ async def _read(
 ) -> list[Any] | str:
     """Returns the next frames, or a string with the reason why the stream ended."""
     limit_ms = silence.for_read(parser.heartbeat_ms)
-    # A slow cluster also sends its heartbeats late, and a new connection would add to its load.
+    # Wait longer if the cluster is slow: its heartbeats are late too, and reconnecting adds load.
     limits = TimeLimits(limit_ms, patience_ms=cluster.response_times.patience_ms)
     try:
         piece = await _next_piece(exchange, limits)
@@ -68,12 +69,13 @@ async def _read(
 async def batches(
     cluster: Cluster, path: str, kinds: Mapping[str, type], heartbeat_ms: int | None
 ) -> AsyncGenerator[list[Any] | None]:
-    """Yields the frames that have arrived together, and None when a connection has ended."""
+    """Yields a list of frames for each read, and None each time that a connection ends."""
     attempts = Attempts(cluster, read(path))
     last_id = None
-    # Proxies may drop Last-Event-ID, so also send it in the query. Nodes of format 2 reject that.
+    # Proxies may drop Last-Event-ID, so also send the id in the query. Old nodes (format version 2)
+    # reject that parameter, which clears this flag.
     knows_query = True
-    knows_heartbeat = True  # Nodes up to 0.6.0 reject `heartbeat_ms`.
+    knows_heartbeat = True  # False after a 400: nodes up to 0.6.0 reject `heartbeat_ms`.
     silence = SilenceLimit()
     while True:
         headers = {"accept": "text/event-stream"} | ({"last-event-id": last_id} if last_id else {})
@@ -101,7 +103,7 @@ async def batches(
             else:
                 knows_query = False
             continue
-        knows_heartbeat = True  # The next connection may reach a newer node.
+        knows_heartbeat = True  # Send it again: the next connection may reach a newer node.
         if isinstance(failure.cause, InvalidArgument):
             raise failure.cause
         if attempts.should_refresh_token(failure):
@@ -132,7 +134,7 @@ async def view(
         try:
             after_seq = 0
             if last is not None:
-                most = max(last, 1)  # The newest event is needed for the stream's start position.
+                most = max(last, 1)  # Read at least the newest event: the stream starts after it.
                 options = {"order": "desc", "limit": min(most, 500)}
                 newest = await AsyncRows(Scope(cluster), path, Event, options, {}).to_list(most)
                 after_seq = newest[0].seq if newest else 0
@@ -155,4 +157,4 @@ async def view(
                 snapshot, last = Snapshot(), None
             if is_refusal(error) and not (is_absence(error) and error.status == 404):
                 raise
-            await sleep_until(now() + backoff.next())  # The session may still be created.
+            await sleep_until(now() + backoff.next())  # Retry: a missing session may appear later.

@@ -1,2 +1,2 @@
 # Generated from ../_async by scripts/make_sync.py. Do not edit.
-"""The code that does network I/O. The blocking version is generated from the asyncio version."""
+"""The API's methods and streams. The blocking version is generated from the asyncio version."""

@@ -22,7 +22,7 @@ def _path_of(id: str, rest: str = "") -> str:
 
 
 class Agents:
-    """An agent is a kind of worker, with its queue. Its first task or worker creates it."""
+    """An agent is a kind of worker, with a task queue. Its first task or worker creates it."""
 
     def __init__(self, scope: Scope) -> None:
         self._scope = scope
@@ -48,7 +48,7 @@ class Agents:
         return self._write("PATCH", id, fields)
 
     def delete(self, id: str, **options: Unpack[opt.ConditionsWrite]) -> bool:
-        """Returns False if the agent is absent. Raises Conflict while it has tasks or workers."""
+        """Deletes the agent. False if it is absent. Raises Conflict if it has tasks or workers."""
         operation = build.plain("DELETE", _path_of(id), options, check.CONDITIONS, check.WRITE)
         return call_unless_absent(self._scope, operation, options) is not None
 
@@ -67,7 +67,7 @@ class Agents:
         return None if reply is None else load_summary(reply.body)
 
     def instances(self, id: str, **options: Unpack[opt.ListOptions]) -> Rows[Instance]:
-        """The agent's live workers."""
+        """Lists the agent's live workers."""
         return Rows(self._scope, _path_of(id, "/instances"), Instance, options, {})
 
     def retry(self, id: str, **options: Unpack[opt.BulkByError]) -> int:
@@ -95,8 +95,8 @@ class Agents:
         path = _path_of(id, f"/{action}")
         newest = {**options, "consistency": "linearizable"}
         agent = call(self._scope, read(_path_of(id)), newest)
-        # Agents have this field from feature level 3. Earlier releases would ignore a retry's
-        # filter.
+        # Require feature level 3, which adds `manual` to agents. Earlier releases would ignore the
+        # filter of a retry, and retry all failed tasks.
         if "manual" not in agent.body:
             target = self._scope.cluster.base + path
             message = f"POST {target}: this requires feature level 3; upgrade the cluster"

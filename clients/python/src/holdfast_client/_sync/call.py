@@ -29,7 +29,7 @@ def _attempt(state: Call, operation: Operation, turn: Turn) -> Reply | Failure:
     exchange = Exchange(state.cluster)
     try:
         prepare_token(state)
-        # Long polls bypass the queue: they could block the very call that they wait for.
+        # Long polls take no request slot, or they could block the call that they wait for.
         if not operation.is_urgent and operation.wait_ms == 0:
             turn.take(state, operation.queue)
         with closing(exchange):
@@ -40,7 +40,7 @@ def _attempt(state: Call, operation: Operation, turn: Turn) -> Reply | Failure:
             state.note_head()
             body = read_body(exchange, limits)
     except HoldfastError:
-        raise  # The call has given up while it was queued.
+        raise  # The call ran out of time while it waited for a request slot.
     except BaseException as error:
         failure = state.note_error(error, exchange.may_be_sent)
         if isinstance(error, FAILURES):
@@ -60,12 +60,14 @@ def _attempts(
             if isinstance(outcome := _attempt(state, operation, turn), Reply):
                 return outcome
             if outcome.may_be_value and (key := operation.item_key) is not None:
-                # Fall back to a batch read (a POST). Ignore its errors: a gateway may forbid POST.
+                # A gateway may have stripped the item's headers, so read it with `POST items`.
+                # Ignore the errors of that request, because a gateway may forbid POST.
                 second = _attempt(state, read_items([key]), turn)
                 if isinstance(second, Reply) and names_item(second.body, key):
                     return ItemsReply(second.status, second.headers, second.body)
                 outcome = state.note_missing_headers(outcome)
-            # After a timeout, keep the slot: only the next, longer attempt can measure the delay.
+            # After a timeout, keep the request slot, so that the retry is not queued. Only the
+            # retry's longer timeout lets the client measure how slow the cluster has become.
             if not outcome.is_timeout:
                 turn.leave()
             retry_at = state.plan_retry(outcome)
@@ -74,7 +76,7 @@ def _attempts(
             state.check_deadline(outcome)
             operation = renew(began) if renew else operation
     except BaseException as error:
-        # The caller cancelled the call.
+        # If the caller cancels a write that may have been executed, note that in the exception.
         if state.may_be_executed and not isinstance(error, Exception):
             error.add_note(f"{state.method} {state.path}{state.outcome}")
         raise
@@ -88,7 +90,7 @@ def call(
     options: Options,
     renew: Callable[[float], Operation] | None = None,
 ) -> Reply:
-    """Runs the call. Before a retry, `renew(start of failed attempt)` rebuilds the operation."""
+    """Runs the call. `renew` rebuilds the operation for a retry, given the last attempt's start."""
     state = Call(scope, operation, options)
     if (hook := scope.cluster.around_request) is None:
         return _attempts(state, operation, renew)

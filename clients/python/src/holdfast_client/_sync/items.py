@@ -38,7 +38,7 @@ class Items:
             return None
         if isinstance(reply, ItemsReply):
             return next((load(Item, row) for row in reply.body["items"]), None)
-        # Proxies may send W/"8" or "8-gzip".
+        # Extract only the digits: a proxy may change the ETag "8" to W/"8" or "8-gzip".
         tag = re.search(r"\d+", reply.headers.get("etag", ""))
         # An empty value is sent without a Content-Type.
         value = reply.body if "content-type" in reply.headers else b""

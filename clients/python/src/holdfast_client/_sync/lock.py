@@ -31,16 +31,17 @@ RELEASE_MS = 5000
 def _take(
     scope: Scope, key: str, ttl_ms: float, affinity: Affinity, end: float
 ) -> tuple[Lock, float]:
-    """Returns the lock, and the start of its last call: a replayed response may be that old."""
+    """Acquires the lock. Returns it, and the time from which its TTL must be counted."""
     options = {"ttl_ms": ttl_ms, "if_none_match": "*"}
     operation = build.write_item("PUT", key, socket.gethostname(), options, {})
-    # Use a reserved connection, which the release can reuse. Do not use the "locks" queue, where
-    # this request would delay renewals and releases.
+    # With `affinity`, this request uses a connection that the release can reuse. It stays out of
+    # the "locks" queue, where it would delay renewals and releases.
     operation = replace(operation, affinity=affinity)
     backoff = Backoff()
     while True:
         try:
             since = now()
+            # The TTL counts from the call's start: a retry may get the first attempt's response.
             lock = Lock(key, (call(scope, operation, {})).body["revision"])
             if now() - since > ttl_ms / 3:
                 since = now()

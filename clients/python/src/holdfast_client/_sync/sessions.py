@@ -51,7 +51,7 @@ class Sessions:
         return self._write("PUT", _path_of(id), fields, check.SESSION_CONDITIONS)
 
     def get(self, id: str | None, **options: Unpack[opt.ReadOptions]) -> Session | None:
-        """None if the session does not exist, or was deleted."""
+        """Returns the session, or None if it does not exist or was deleted."""
         reply = call_unless_absent(self._scope, build.get(_path_of(id), options), options)
         return None if reply is None else load(Session, reply.body)
 

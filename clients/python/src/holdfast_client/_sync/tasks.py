@@ -65,15 +65,15 @@ class Tasks:
     def wait(
         self, id: str, *, wait_ms: float = math.inf, **options: Unpack[opt.CallOptions]
     ) -> TaskRow:
-        """Returns the task when it has ended, whatever its status, or as it is after `wait_ms`."""
+        """Returns the task once it has ended, with any status, or unfinished after `wait_ms`."""
         path = build.path_of("tasks", id)
         check.limit_ms(wait_ms, "wait_ms")
         check.keywords(options, check.CALL)
         began = now()
         end = began + wait_ms
         while True:
-            # A frozen node is noticed only after `part_ms`, the length of one long poll. So
-            # `part_ms` starts small, and grows to keep long waits cheap.
+            # `part_ms` is the length of one long poll. It starts small, because a frozen node is
+            # noticed only when the poll is overdue, and it grows so that long waits stay cheap.
             most_ms = min(max(end - now(), 0), LONGEST_WAIT_MS)
             part_ms = math.ceil(min(max((now() - began) / 2, SHORTEST_WAIT_MS), most_ms))
             operation = replace(read(path, wait_ms=part_ms), wait_ms=part_ms, extension_ms=most_ms)
@@ -109,7 +109,7 @@ class Tasks:
         return load(StepRecord, (call(self._scope, operation, options)).body)
 
     def steps(self, id: str, **filters: Unpack[opt.StepFilters]) -> Rows[StepRecord]:
-        """Lists the task's stored steps and waits by kind and name, except internal records."""
+        """Lists the task's stored steps and waits, sorted by kind and name. Omits internal ones."""
         path = f"{build.path_of('tasks', id)}/steps"
         return Rows(self._scope, path, StepRecord, filters, STEP_FILTERS, _is_of_handler)
 
