@@ -1,1 +1,1 @@
-"""The code that runs in the background thread: worker polls, drafts and lock renewals."""
+"""Workers, steps, drafts and lock renewals. Their requests run in a background thread."""

@@ -1,7 +1,7 @@
-"""Calls the token function for the background thread.
+"""Calls the application's token function on behalf of the background thread.
 
 The function may read context variables, so it runs in the context of the code that started the
-work. It may also be slow, so it runs in another thread.
+worker, lock or draft. It may also be slow, so it runs in another thread, except under gevent.
 """
 
 import asyncio
@@ -37,13 +37,14 @@ class _Pool:
             try:
                 self._jobs.get(timeout=IDLE_S)()
             except queue.Empty:
-                if self._idle.acquire(blocking=False):  # Otherwise, submit() is about to add a job.
+                # Exit, unless submit() has just claimed this thread.
+                if self._idle.acquire(blocking=False):
                     return
             else:
                 self._idle.release()
 
 
-_pools: dict[int, _Pool] = {}  # By pid, because threads do not survive a fork.
+_pools: dict[int, _Pool] = {}  # One pool per process id: threads do not survive a fork.
 
 
 class Caller:

@@ -26,16 +26,16 @@ DEEPEST_RESULT = 58
 """The maximum nesting of a child's result, so that it still fits inside the parent's request."""
 
 EFFECTS_KEPT = {"type": "effects-kept", "message": "the handler returned after its cancellation"}
-"""A cancelled child commits its effects with this error, whose type stays in its `attempts`."""
+"""A cancelled child commits its effects with this error. Its `attempts` then show that it did."""
 
 Item = TypeVar("Item")
 Result = TypeVar("Result")
 
 
 def status_of(child: TaskRow | None, wait_end: datetime | None) -> str | None:
-    """The child's status, or None if it must finish or restart first.
+    """Returns the status of the child's outcome, or None if it must finish or be restarted first.
 
-    `wait_end` is when the parent's wait ended, or None if the wait is still open.
+    `wait_end` is when the parent's wait ended, or None if the parent is still waiting.
     """
     if child is None:
         return "cancelled"  # The child was erased.
@@ -51,7 +51,8 @@ def status_of(child: TaskRow | None, wait_end: datetime | None) -> str | None:
 
 
 def may_have_descendants(row: TaskRow) -> bool:
-    """Only a task that has succeeded is known to have ended all its grandchildren."""
+    """True if the task may have unfinished descendants."""
+    # `children` counts one level. Deeper levels are known to have ended only if the task succeeded.
     return bool(row.children or (row.status != "succeeded" and row.steps))
 
 
@@ -65,7 +66,7 @@ async def for_each(work: Callable[[Item], Awaitable[Result]], items: list[Item])
 async def children_of(
     scope: Scope, id: str, values: bool, ids: Sequence[str] | None = None
 ) -> AsyncIterator[TaskRow]:
-    """The children of task `id` that still exist: those among `ids`, or all."""
+    """Yields the existing children of task `id`. With `ids`, yields only those."""
     missing = set(ids or ())
     async for child in AsyncRows(
         scope, "tasks", TaskRow, READ | {"parent": id, "values": values}, FILTERS
@@ -78,9 +79,9 @@ async def children_of(
 
 
 async def _end_at_once(scope: Scope, rows: list[TaskRow]) -> None:
-    """Cancels the tasks, and releases running ones, which would otherwise have 30 s to commit.
+    """Cancels the tasks immediately. Skips any task that has changed since `rows` was read.
 
-    Skips any task that has changed since `rows` was read.
+    A running task is also released, or its handler would have another 30 s to commit effects.
     """
 
     async def send(operations: list[Operation]) -> None:
@@ -115,7 +116,7 @@ async def end_children(scope: Scope, id: str, ids: Sequence[str] | None = None) 
 
 
 async def end_descendants(scope: Scope, ids: list[str]) -> None:
-    """Ends the descendants of finished tasks, top down, so that no parent restarts its child."""
+    """Ends the descendants of tasks `ids`, top down, so that no parent can restart its child."""
     while ids:
         found = await for_each(partial(end_children, scope), ids)
         ids = [id for children in found for id in children]

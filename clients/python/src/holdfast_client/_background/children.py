@@ -1,4 +1,7 @@
-"""Child tasks. Outcomes come from their rows: a parent's wake-up has no data, and may repeat."""
+"""Implements task.children(): creates child tasks, and collects their outcomes.
+
+Outcomes are read from the children's rows: the parent's wake-up carries no data, and may repeat.
+"""
 
 import math
 from collections import deque
@@ -25,7 +28,7 @@ PAGE_BYTES = 1 << 20
 TASK_BYTES = 32 << 20
 
 Store = Callable[[str, Any, list[Operation]], Awaitable[Any]]
-"""Commits a step's value and effects, and returns the stored value."""
+"""A function that commits a step's name, value and effects, and returns the stored value."""
 Entry = dict[str, Any]
 """A child's outcome in its stored JSON form."""
 
@@ -70,7 +73,7 @@ def _take_page(entries: deque[Entry]) -> list[Entry]:
 
 
 class Children:
-    """One call of task.children(). Raises InvalidArgument for misuse."""
+    """The state of one task.children() call. Invalid arguments raise InvalidArgument."""
 
     def __init__(self, run: Run, history: History, name: str, tasks: Sequence[NewChild]) -> None:
         self._run = run
@@ -125,7 +128,7 @@ class Children:
         return [load(ChildOutcome, entry) for entry in stored]
 
     async def _read(self, ids: list[str]) -> deque[Entry] | None:
-        """Returns final outcomes, after which the children cannot commit, or None to wait."""
+        """Returns the children's final outcomes, or None if the parent must wait."""
         scope, parent = self._run.scope, self._run.row.id
         if self._wait_end is not None:
             await child_rows.end_children(scope, parent, ids)
@@ -141,11 +144,12 @@ class Children:
             if (size := size + _size_of(entries[child.id])) > TASK_BYTES:
                 remedy = "let the children store large data elsewhere, and return a reference to it"
                 raise InvalidArgument("results", f"exceed a task's 32 MiB: {remedy}")
+        # Outcomes must be final, so make sure that no descendant can still commit.
         if is_complete:
             await child_rows.end_descendants(scope, parents)
             return deque(entries.values())
         if self._wait_end is not None:
-            return await self._read(ids)  # A child was retried in the meantime.
+            return await self._read(ids)  # A child was retried meanwhile, so end it again.
         await child_rows.for_each(self._retry, stopped)
         return None
 

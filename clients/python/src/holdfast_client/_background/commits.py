@@ -17,13 +17,13 @@ from . import thread
 
 FOREVER = {"deadline_ms": math.inf}
 SHARED_OPERATIONS = 256
-SHARED_BYTES = 256 << 10  # This also keeps a transaction below its limit on new tasks.
-MOST_GROUPS = 4  # Shared transactions in flight. Further tasks wait, and form larger groups.
+SHARED_BYTES = 256 << 10  # Also keeps a transaction below the node's limit on new tasks.
+MOST_GROUPS = 4  # Shared transactions in flight. Further commits queue up for the next one.
 MOST_ALONE = 32
 
 
 def resolve(is_stored: asyncio.Future[bool], value: bool) -> None:
-    if not is_stored.done():  # Closing the worker cancels the future.
+    if not is_stored.done():  # Closing the worker may have cancelled the future.
         is_stored.set_result(value)
 
 
@@ -33,9 +33,10 @@ def _resource_of(operation: Operation) -> str:
 
 
 def _is_exclusive(operation: Operation) -> bool:
-    """True if no other commit in the same transaction may touch the operation's resource.
+    """True if the operation must not share its resource with another task in one transaction.
 
-    Only unconditional appends, additions, touches and new tasks are independent of its revision.
+    All writes of a transaction get the same revision. That is harmless only for unconditional
+    appends, additions, touches and new tasks.
     """
     is_plain_post = operation.method == "POST" and not operation.headers
     return not is_plain_post or operation.path.startswith("tasks/")
@@ -63,7 +64,7 @@ class _Group:
         return count <= SHARED_OPERATIONS and self._size + commit.size <= SHARED_BYTES
 
     def add(self, commit: _Commit) -> bool:
-        """Adds the commit, or returns False on a conflict: the group's writes share a revision."""
+        """Adds the commit. Returns False if its resources conflict: see _is_exclusive()."""
         touched = set(map(_resource_of, commit.operations))
         exclusive = set(map(_resource_of, filter(_is_exclusive, commit.operations)))
         if touched & self._exclusive or exclusive & self._touched:
@@ -92,7 +93,7 @@ class Commits:
         self._turns = asyncio.Semaphore(MOST_ALONE)
 
     async def send(self, operations: list[Operation]) -> None:
-        """Commits the operations. Never raises another commit's error from a shared transaction."""
+        """Commits one task's operations. Raises only if they fail in a request of their own."""
         size = sum(len(each.path) + len(each.body or b"") for each in operations)
         if len(operations) <= SHARED_OPERATIONS and size <= SHARED_BYTES:
             self._queue.append(commit := _Commit(operations, size))
@@ -130,12 +131,13 @@ class Commits:
                     resolve(commit.is_stored, True)
 
     def _note_failure(self, group: _Group, error: Exception) -> None:
-        """Resends a failed group. Regroups each commit only once, to avoid quadratic time."""
+        """Retries the commits of a failed transaction, in a new group or one by one."""
         if len(group.commits) == 1:
             group.commits[0].is_stored.set_exception(error)
             return
         culprit = group.culprit_of(error) if isinstance(error, HoldfastError) else None
         for commit in group.commits:
+            # Regroup a commit only once, or many rejected commits would take quadratic time.
             if culprit is None or commit is culprit or commit.was_regrouped:
                 resolve(commit.is_stored, False)
             else:

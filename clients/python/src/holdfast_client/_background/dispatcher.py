@@ -24,11 +24,11 @@ from .steps import GRACE_S
 from .suspects import SUSPECT_DELAY_MS, Suspects
 
 LONGEST_START_MS = 10  # How long the next poll waits for the previous poll's handlers to start.
-# Time limits after the grace period: for outcomes in flight, and for the whole shutdown.
+# Counted from the end of the grace period: the time to finish sending outcomes, and to shut down.
 LAST_ENDS_MS = 2500
 LEAVE_MS = 5000
-# After this fraction of the grace period, no new step starts. Until then, short handlers can
-# finish.
+# When the worker is closing, steps may start only during this fraction of the grace period, which
+# lets short handlers finish.
 STEPS_SHARE_OF_GRACE = 0.1
 # By stop reason: how long a stopped handler may keep running before the worker logs a warning.
 STUCK_AFTER_S = {"lost": 5, "cancelled": 30, "ended": GRACE_S}
@@ -50,7 +50,7 @@ class Dispatcher:
         self.is_closing = False
         self.suspects = Suspects(settings.isolate_ms)
         self._handlers = handlers
-        # A run is prepared if necessary, then waits for a slot, and then runs.
+        # A run moves from _preparing (optional) to _waiting (for a free handler) to _running.
         self._preparing: dict[Run, tuple[Registration, asyncio.Task[None]]] = {}
         self._waiting: OrderedDict[Run, Registration] = OrderedDict()
         self._running: dict[Run, Registration] = {}
@@ -114,7 +114,7 @@ class Dispatcher:
             raise refusal
 
     def _new_registrations(self) -> list[Registration]:
-        """Splits the worker's capacity evenly among as few registrations as possible."""
+        """Splits concurrency + prefetch evenly among as few instances as MOST_HELD allows."""
         host = re.sub(r"[^\w.-]", "-", socket.gethostname(), flags=re.ASCII)[:100]
         name = f"{host}-{os.urandom(6).hex()}"
         capacity = self.settings.concurrency + self.settings.prefetch
@@ -145,7 +145,7 @@ class Dispatcher:
                     ttl_ms,
                 )
 
-    # --- Runs ---
+    # --- Starting and ending runs ---
 
     def accept(self, run: Run, registration: Registration) -> None:
         run.on_overdue = self._end_overdue
@@ -170,7 +170,7 @@ class Dispatcher:
             if is_suspect:
                 await self.suspects.wait_for_releases()
         finally:
-            if run in self._preparing:  # Otherwise, the run was released.
+            if run in self._preparing:  # Otherwise, _release() has already removed it.
                 self._waiting[run], _ = self._preparing.pop(run)
                 self._start_waiting()
 
@@ -178,7 +178,7 @@ class Dispatcher:
         return now() >= self._last_step_at
 
     async def start_accepted(self) -> None:
-        """Starts the handlers, and waits briefly so that the next poll can complete fast ones."""
+        """Starts the handlers, and waits briefly so that the next poll can carry early results."""
         self._start_waiting()
         have_begun = asyncio.Event()
         self._handlers.after_launches(lambda: thread.soon(have_begun.set))
@@ -199,7 +199,7 @@ class Dispatcher:
             self._handlers.launch([*started], self._post_return)
 
     def _release(self, run: Run) -> None:
-        """Releases the task of a run that is being prepared or is waiting for a slot."""
+        """Returns a task whose handler has not started to the agent's queue."""
         if run in self._preparing:
             registration, preparation = self._preparing.pop(run)
             preparation.cancel()
@@ -214,7 +214,7 @@ class Dispatcher:
         return self._end(run, registration, Outcome(error=Release(delay_ms)))
 
     def _post_return(self, run: Run, outcome: Outcome) -> None:
-        """Queues a handler's outcome. Simultaneous returns wake the background thread once."""
+        """Passes a handler's outcome to the background thread, with one wake-up per batch."""
         self._returns.append((run, outcome))
         if not self._is_woken:
             self._is_woken = True
@@ -260,7 +260,7 @@ class Dispatcher:
         return ending
 
     def _end_overdue(self, run: Run) -> None:
-        """Ends a run whose handler is overdue. The handler keeps its slot until it returns."""
+        """Sends the outcome although the handler is still running. The handler keeps its slot."""
         self._warn_stuck(run, "ended")
         self._end(run, self._running[run], Outcome())
         if run.interrupt is not None and not run.is_interrupted:

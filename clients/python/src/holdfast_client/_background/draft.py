@@ -14,12 +14,12 @@ from .draft_sender import sender_of
 
 
 class DraftWriter:
-    """Streams an unfinished event's parts to followers. Never blocks or fails its caller."""
+    """Streams an unfinished event to a session's followers. Sending never blocks or raises."""
 
     def __init__(self, scope: Scope, session_path: str, session_epoch: int | None) -> None:
         check.keywords({"session_epoch": session_epoch}, check.SESSION_CONDITIONS)
         self.id = new_id()
-        """Give the event this id, so that it replaces the draft."""
+        """Append the finished event with this id, so that the event replaces the draft."""
         self.parts: list[Any] = []
         """All parts that were added, whether or not they were sent."""
         self._events_path = f"{session_path}/events"
@@ -55,5 +55,5 @@ class DraftWriter:
         return any(event.get("id") == self.id for event in json.loads(effect.body)["events"])
 
     def _withdraw(self) -> None:
-        """Removes a stopped draft from its followers' views."""
+        """Ends a stopped draft on the nodes, so that the session's followers discard it."""
         thread.soon(sender_of(self._buffer.scope.cluster).withdraw, self._buffer)

@@ -12,7 +12,7 @@ from .._time import Backoff
 
 
 class DraftBuffer:
-    """Any thread may add parts or stop the draft. All other use is in the background thread."""
+    """A draft's send state. Any thread may add parts or stop it; the background thread sends it."""
 
     def __init__(self, scope: Scope, session_path: str, id: str, session_epoch: int | None) -> None:
         self.scope = scope
@@ -20,15 +20,16 @@ class DraftBuffer:
         """Guards `parts` and `is_scheduled`."""
         self.parts: list[bytes] = []
         self.is_scheduled = False
-        """The sender has the draft in a queue or in a request, and will notice new parts."""
+        """True while the sender has the draft queued or in flight, and so will see new parts."""
         self.is_stopped = False
         self.needs_end = False
         self.was_sent = False
         self.goes_alone = False
+        # Only drafts with equal auth tokens share a request. With a token function, this is `self`
+        # (equal to no other) until the token is known.
         self.token: object = self if scope.cluster.has_token_function else None
-        """Drafts with equal tokens share requests. Until the token is known, this is `self`."""
         self.confirmed = 0
-        """How many parts the nodes have."""
+        """How many parts the nodes have acknowledged."""
         self.backoff: Backoff | None = None
 
         conditions = {} if session_epoch is None else {"session_epoch": session_epoch}
@@ -54,7 +55,7 @@ class DraftBuffer:
 
 @dataclass(slots=True)
 class Update:
-    """One draft's new parts, or its end, in a request."""
+    """One draft's entry in a request: either its new parts, or the instruction to end it."""
 
     draft: DraftBuffer
     members: bytes
@@ -78,7 +79,8 @@ class Update:
     def note_refusal(self, problem: Mapping[str, Any], reason: object) -> None:
         draft = self.draft
         if self.count == 0:
-            if problem.get("type") != "fenced":  # A fenced draft has already ended with its epoch.
+            # "fenced" needs no warning: the draft ended when its epoch became stale.
+            if problem.get("type") != "fenced":
                 logger.warning("a draft was not ended: %s", reason)
         elif problem.get("type") == "draft-conflict":
             draft.confirmed = problem["parts"] if problem["parts"] <= len(draft.parts) else 0

@@ -1,11 +1,12 @@
 """Sends the new parts of all drafts of one client, in few requests.
 
-A draft with new parts waits for the next tick, then for a free request, then for the response. It
-is in only one of these states, so its updates stay in order. A user is waiting for a draft's
-first parts, so they skip the tick and go to the front of the queue.
+A draft with new parts waits for the next timer tick, then until a request may start, then for the
+response. It is in one of these states at a time, so its updates stay in order. A user is waiting
+for a draft's first parts, so they skip the tick and go to the front of the queue.
 
-Only drafts with the same token share a request. A request that waits for its token or for a retry
-counts only against the limit of that token, so that other tokens continue.
+Only drafts with the same auth token share a request. MOST_REQUESTS limits the requests of each
+token, and also their total. The total excludes requests that have had to wait for their token or
+for a retry, so that these do not delay other tokens.
 """
 
 import asyncio
@@ -26,15 +27,15 @@ from . import thread
 from .draft_buffer import DraftBuffer, Update
 
 INTERVAL_MS = 50
-# Late ticks show that the process lacks CPU time. Fewer and larger requests then leave more of it
-# for starting tasks. For each COSTLY_DRAFTS drafts in a tick, the interval grows by the average
-# lateness above USUAL_LATENESS_MS.
+# If ticks fire late, the process lacks CPU time, so the interval grows to leave more for starting
+# tasks. For every COSTLY_DRAFTS drafts in a tick, it grows by the amount by which the average
+# lateness exceeds USUAL_LATENESS_MS.
 COSTLY_DRAFTS = 40
 USUAL_LATENESS_MS = 2
 LONGEST_INTERVAL_MS = 500
 MOST_REQUESTS = 16
 BATCH_DRAFTS = 256
-BATCH_BYTES = 256 << 10  # Excludes the ids. Many proxies accept only 1 MiB.
+BATCH_BYTES = 256 << 10  # Not counting the ids. Well below the 1 MiB limit of many proxies.
 
 
 def sender_of(cluster: Cluster) -> "DraftSender":
@@ -49,12 +50,12 @@ class DraftSender:
         self._scheduled: deque[DraftBuffer] = deque()  # Waiting for the next tick.
         self._beginning: deque[DraftBuffer] = deque()
         self._is_beginning = False
-        self._due: dict[object, deque[DraftBuffer]] = {}  # Waiting for a free request, by token.
+        self._due: dict[object, deque[DraftBuffer]] = {}  # Drafts ready to send, by auth token.
         self._is_awake = False
         self._timer: asyncio.TimerHandle | None = None
-        self._lateness_ms = 0.0  # The moving average of the ticks' lateness.
+        self._lateness_ms = 0.0  # The moving average of how late the timer fires.
         self._requests: Counter[object] = Counter()  # Requests in flight, by token.
-        # One object per request that is not waiting for its token or a retry.
+        # The requests that count toward the total limit: those without a slow token or a retry.
         self._active: set[object] = set()
         self._batches_from = -math.inf
 
@@ -72,7 +73,7 @@ class DraftSender:
             thread.soon(self._wake)
 
     def withdraw(self, draft: DraftBuffer) -> None:
-        """Ends a stopped draft, after the response to its parts in flight."""
+        """Schedules the request that ends a stopped draft. It follows any request in flight."""
         with draft.mutex:
             draft.needs_end = draft.was_sent
             if not draft.is_scheduled:
@@ -126,7 +127,7 @@ class DraftSender:
         return self._due.setdefault(draft.token, deque())
 
     def _on_token(self, draft: DraftBuffer, asked: asyncio.Future[str | None]) -> None:
-        if asked.exception() is None:  # Otherwise, the draft's own requests report the failure.
+        if asked.exception() is None:  # After an error, the draft's own requests will report it.
             draft.token = asked.result()
         self._queue_of(draft).append(draft)
         self._start_requests()
@@ -186,7 +187,7 @@ class DraftSender:
                 self._finish(update, update.count)
 
     def _drop_stopped(self, updates: list[Update]) -> list[Update]:
-        """Runs before each attempt, and cancels a request that has become empty."""
+        """Removes the parts of stopped drafts before each attempt. Cancels if nothing is left."""
         wanted = []
         for update in updates:
             if update.is_wanted:
@@ -232,8 +233,8 @@ class DraftSender:
             self._note_result(update, result)
 
     def _send_separately(self, updates: list[Update], *, is_route_served: bool) -> None:
-        """Resends a failed batch's drafts one by one. A draft that fails again logs the cause."""
-        if not is_route_served:  # An earlier release or a proxy does not serve the route.
+        """Resends a failed batch's drafts one by one, so that each gets its own result."""
+        if not is_route_served:  # An older node or a proxy rejects batches, so pause batching.
             self._batches_from = now() + UPGRADE_CHECK_MS
         for update in reversed(updates):
             update.draft.goes_alone = True
@@ -255,7 +256,7 @@ class DraftSender:
         self._finish(update, draft.confirmed)
 
     def _finish(self, update: Update, covered: int) -> None:
-        """Schedules the draft again if it must be ended, or has more parts than `covered`."""
+        """Schedules the draft again if its end is still unsent, or it has over `covered` parts."""
         draft = update.draft
         with draft.mutex:
             if update.count == 0:

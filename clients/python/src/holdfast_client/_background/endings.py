@@ -6,7 +6,8 @@ from typing import Any, TypeVar
 from .. import _checks as check
 from .._errors import HoldfastError, StepMisuse
 
-NEVER_STORED = (400, 413, 414)  # Other rejections depend on the state, so a retry may succeed.
+# Statuses for which a retry is useless. Other rejections depend on the cluster's state.
+NEVER_STORED = (400, 413, 414)
 
 Error = TypeVar("Error", bound=BaseException)
 
@@ -46,7 +47,7 @@ class StepFailed(Fail):
 
 
 class RunEnded(BaseException):
-    """Unwinds a handler whose run is over. Catching it does not change how the run ends."""
+    """Raised in a handler to unwind it once its run has ended. Catching it changes nothing."""
 
 
 @dataclass(frozen=True)
@@ -74,7 +75,7 @@ def find_error(error: BaseException, kind: type[Error]) -> Error | None:
 
 
 def outcome_of_refusal(subject: str, error: HoldfastError) -> Outcome:
-    """Turns a rejected step or wait into an outcome whose error names it and any remedy."""
+    """Converts the rejection of a step or wait to a failure that names `subject` and any remedy."""
     is_full, remedy = error.type == "steps-full", ""
     if is_full:
         remedy = "; continue in a new task"

@@ -1,7 +1,8 @@
-"""The background thread in a process that gevent has patched.
+"""Runs the background thread in a process that gevent has monkey-patched.
 
-There, threading.Thread starts a greenlet. asyncio records its running loop per native thread, so
-a loop in a greenlet would appear to run in all others, and Django would reject their queries.
+There, threading.Thread starts a greenlet, so a native thread is used instead. asyncio records its
+running loop per native thread: a loop in a greenlet would appear to run in all other greenlets, and
+Django would reject their database queries.
 """
 
 import asyncio
@@ -42,7 +43,7 @@ class _Greenlets(Executor):
 
 
 class _Loop(asyncio.SelectorEventLoop):
-    """Resolves names without the default executor, which the main thread could not join at exit."""
+    """Resolves names in greenlets, since the default executor could not be joined at exit."""
 
     def run_in_executor(self, executor: Any, func: Any, *args: Any) -> asyncio.Future[Any]:  # type: ignore[override]
         return super().run_in_executor(executor or _Greenlets(), func, *args)

@@ -1,4 +1,4 @@
-"""The replay state from a task's stored records: outcomes, their order, and failure counts."""
+"""Rebuilds a task's step outcomes, their order and failure counts from its stored records."""
 
 from collections import Counter
 from collections.abc import Iterable
@@ -20,11 +20,12 @@ class History:
         """The signals of ended waits, by name. None means that the wait timed out."""
         self.wait_ends: dict[str, datetime | None] = {}
         self.positions: dict[str, int] = {}
-        """By step name: the seq that determines when its outcome is delivered to the handler."""
+        """Maps a step's name to its record's seq. Outcomes are replayed in order of seq."""
         self.failures: Counter[str] = Counter()
         """Failure counts by step name, since the task last failed permanently."""
+        # Steps that have failed permanently, but whose failure is not yet stored as the step's
+        # result. Only internal FAILURE records may exist for them.
         self.unrecorded: set[str] = set()
-        """The steps that have failed permanently, but have no record under their own name yet."""
         for record in sorted(records, key=lambda record: record.seq):
             self.add(record)
 

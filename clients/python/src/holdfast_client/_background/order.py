@@ -1,7 +1,7 @@
 """Delivers step outcomes to the handler one at a time, in the order of their stored records.
 
-Parallel branches therefore interleave in the same way in every run. Each delivery is a "turn",
-which the receiving branch ends. Any thread may call these methods.
+Parallel branches of a handler therefore interleave in the same way in every run. A `Turn` is one
+delivery: the next outcome waits until the receiving branch ends it. All methods are thread-safe.
 """
 
 import asyncio
@@ -17,9 +17,10 @@ from dataclasses import dataclass, field
 from .._time import has_passed, now, seconds_until
 from . import thread
 
-PATIENCE_MS = 1000  # How long to wait for the handler to ask for an earlier record.
+# In a replay, how long later outcomes are held back for a stored step that is not called yet.
+PATIENCE_MS = 1000
 THREAD_TURN_MS = 5
-# gather() and task groups need several iterations to start or resume a branch.
+# The length of a Turn in loop iterations: gather() and task groups need several to run a branch.
 LOOP_TURN_ITERATIONS = 20
 
 
@@ -27,7 +28,7 @@ LOOP_TURN_ITERATIONS = 20
 class Turn:
     seq: int = 0
     commits: int = 0
-    """Commits numbered below this were sent before this outcome arrived, so may precede it."""
+    """Order._commits when this was queued. Commits numbered below it may have a lower seq."""
     granted: Future[None] = field(default_factory=Future)
     thread_id: int | None = None
     ends_at: float = math.inf
@@ -40,16 +41,18 @@ def _first(numbers: OrderedDict[int, None]) -> float:
 class Order:
     def __init__(self, mutex: AbstractContextManager[object]) -> None:
         self._mutex = mutex
-        # The seqs of stored outcomes that the handler has not asked for yet.
+        # The seqs of stored steps that the handler has not called yet in this run.
         self._unasked: OrderedDict[int, None] = OrderedDict()
-        self._waiting: list[Turn] = []  # Sorted by descending seq.
+        self._waiting: list[Turn] = []  # Undelivered outcomes, sorted by descending seq.
         self._current: Turn | None = None
-        # Steps that were called, but have not checked the records yet.
+        # Steps and waits that the handler has called, but that have not looked up their record yet.
         self._calls: set[str] = set()
-        # The numbers of commits in flight.
+        # The serial numbers of the commits in flight.
         self._unanswered: OrderedDict[int, None] = OrderedDict()
         self._commits = 0
-        self._known = 0  # All records up to this seq are known, as are those in _known_later.
+        # The highest seq up to which all records are loaded or committed. _known_later has the
+        # committed seqs that follow a gap.
+        self._known = 0
         self._known_later: set[int] = set()
         self._is_patient = True
         self._has_run_out_of_patience = False
@@ -58,14 +61,15 @@ class Order:
         self._wake_at = math.inf
 
     def expect(self, positions: Iterable[int], count: int) -> None:
-        """Sets the seqs of the stored outcomes, and the task's total number of records."""
+        """Starts a replay, given the seqs of the stored steps and the total number of records."""
         with self._mutex:
             self._unasked = OrderedDict.fromkeys(sorted(positions))
             self._known = count
 
     def begin_call(self, name: str) -> None:
-        """Pauses the PATIENCE_MS timer until end_call(): the step may await a failure's commit."""
+        """Registers a call of a step or wait. PATIENCE_MS cannot expire before end_call()."""
         with self._mutex:
+            # The call may have to wait until an earlier step's failure is committed.
             self._calls.add(name)
             if self._current is not None and self._current.thread_id == threading.get_ident():
                 self.end(self._current)
@@ -78,18 +82,18 @@ class Order:
                 self._advance()
 
     def stop_waiting(self) -> None:
-        """From now on, no outcome waits for a record that the handler has not asked for."""
+        """Stops holding back outcomes for stored steps that the handler has not called."""
         with self._mutex:
             self._is_patient = False
             self._advance()
 
     def was_skipped(self, seq: int) -> bool:
-        """True if later outcomes were delivered, because the handler did not ask in time."""
+        """True if later outcomes overtook record `seq`, because its step was called too late."""
         return self._has_run_out_of_patience and seq < self._delivered
 
     @contextmanager
     def committing(self) -> Iterator[None]:
-        """Must wrap every commit, because responses can arrive out of order."""
+        """Must wrap every commit, so that no outcome overtakes one whose response is slower."""
         with self._mutex:
             number = self._commits
             self._commits += 1
@@ -109,7 +113,7 @@ class Order:
                 self._known_later.remove(self._known)
 
     def skip(self, seq: int) -> None:
-        """Marks the record as asked for, so that later outcomes no longer wait for it."""
+        """Stops holding back later outcomes for record `seq`, whose step has now been called."""
         with self._mutex:
             self._unasked.pop(seq, None)
 
@@ -121,10 +125,10 @@ class Order:
             self._advance()
             return turn
 
-    # --- Ending a turn ---
+    # --- Ending a delivery ---
 
     def end(self, turn: Turn) -> None:
-        """Ends the turn, or withdraws it if it was not granted yet."""
+        """Ends the delivery, so that the next one can begin. Dequeues it if it has not begun."""
         with self._mutex:
             if turn is self._current:
                 self._current = None
@@ -134,7 +138,7 @@ class Order:
             self._advance()
 
     def end_in_thread(self, turn: Turn) -> None:
-        """Ends the turn at this thread's next step or wait, or after THREAD_TURN_MS."""
+        """Ends the delivery at this thread's next step or wait, or after THREAD_TURN_MS."""
         with self._mutex:
             turn.thread_id, turn.ends_at = threading.get_ident(), now() + THREAD_TURN_MS
             self._advance()
@@ -146,13 +150,13 @@ class Order:
             asyncio.get_running_loop().call_soon(self.end_in_loop, turn, iterations - 1)
 
     def hold_in_loop(self) -> None:
-        """Delays the next turn at startup or after a wait, so other branches can call first."""
+        """Delays the next delivery if none is active, so other branches can call steps first."""
         with self._mutex:
             if self._current is None:
                 self._current = Turn()
                 self.end_in_loop(self._current)
 
-    # --- Granting the next turn ---
+    # --- Delivering the next outcome ---
 
     def _advance(self) -> None:
         if not self._waiting:

@@ -22,7 +22,8 @@ MOST_FRAMES = 5
 INNERMOST_FRAMES = 2
 PACKAGE = os.path.dirname(os.path.dirname(__file__)) + os.sep
 
-_printed_at: deque[float] = deque(maxlen=MOST_PER_MINUTE)  # Shared by all workers of the process.
+# The times of the latest printed failures, to limit their rate across all workers of the process.
+_printed_at: deque[float] = deque(maxlen=MOST_PER_MINUTE)
 
 
 def print_failure(task: TaskRow, error: BaseException) -> None:
@@ -45,7 +46,7 @@ def print_failure(task: TaskRow, error: BaseException) -> None:
 
 
 def _words_of(error: BaseException) -> str:
-    """The error's class, status and code. The code is untrusted, so only a plain word is shown."""
+    """Formats class, status and code. The code is untrusted, so only a plain word is shown."""
     name, failure = type(error).__name__, connection_failure_of(error)
     code = failure[0] if failure else vars(error).get("code")
     words = [str(each) for each in (status_of(error), code) if isinstance(each, str | int)]
@@ -54,7 +55,7 @@ def _words_of(error: BaseException) -> str:
 
 
 def _frames_of(chain: Chain) -> list[str]:
-    """The frames of the first error that has any outside this package, innermost first."""
+    """Formats stack frames outside this package, innermost first, of the first error with any."""
     for error in chain:
         frames = [
             f"    at {frame.f_code.co_name} ({frame.f_code.co_filename}:{line})"
@@ -62,7 +63,7 @@ def _frames_of(chain: Chain) -> list[str]:
             if not frame.f_code.co_filename.startswith(PACKAGE)
         ]
         if frames:
-            # The innermost frames are often those of an SDK, so the handler's own are kept too.
+            # Keep both ends: the outer frames are the handler's, and the inner often an SDK's.
             del frames[MOST_FRAMES - INNERMOST_FRAMES : -INNERMOST_FRAMES]
             return frames[::-1]
     return []

@@ -18,9 +18,10 @@ LONGEST_DELAY_MS = 15_000
 
 
 async def read_waited_ms(scope: Scope, task: TaskRow) -> float | None:
-    """How long the task had waited when this run began, in cluster time. None if it had not.
+    """Returns the time from the outage's start to this run's start, or None without an outage.
 
-    Requires `task.attempt > 1`. Reads the task again, because a poll does not return `attempts`.
+    Both are cluster times. Requires `task.attempt > 1`. Reads the task again, because a poll does
+    not return `attempts`.
     """
     try:
         reply = await call(scope, read(f"tasks/{task.id}"), {"consistency": "linearizable"})
@@ -31,7 +32,8 @@ async def read_waited_ms(scope: Scope, task: TaskRow) -> float | None:
     attempts = (load(TaskRow, reply.body).attempts or [])[1 - task.attempt :]
     first = next((each for each in attempts if each.error and each.error.type == OUTAGE_TYPE), None)
     if first is None and attempts and task.attempt >= task.max_attempts:
-        first = attempts[-1]  # No attempt is left to record the start of the outage.
+        # The last attempt cannot record an outage by failing, so count from the previous failure.
+        first = attempts[-1]
     if first is None or task.started_at is None:
         return None
     return (task.started_at - first.ended_at) / timedelta(milliseconds=1)

@@ -26,7 +26,7 @@ async def read_records(run: "Run", **filters: Any) -> list[StepRecord]:
 async def write_record(
     run: "Run", name: str, operations: Sequence[Operation]
 ) -> tuple[int, StepRecord | None]:
-    """Commits a step's record and effects. Returns its seq, and the existing record, if any."""
+    """Commits a step's record and effects. Returns (seq, None), or (seq, record) if it existed."""
     request = replace(transaction_of(operations), kind="repeatable")
     try:
         reply = await call(run.scope.unfenced(), request, {"deadline_ms": math.inf})

@@ -20,9 +20,11 @@ from .suspects import Suspects
 MOST_HELD = 256
 MOST_TAKEN_FROM_OLDER_NODES = 32
 DEFAULT_TTL_MS = 15_000
-USUAL_WAIT_MS = 2000  # The long-poll time. A frozen node is noticed only after this.
+# The usual long-poll time. Short, because a frozen node is noticed only after it.
+USUAL_WAIT_MS = 2000
 LONGEST_WAIT_MS = 30_000  # The long-poll limit if the lease is longer than the default.
-# The long-poll time while a stopped handler or a suspect runs: their end does not wake the poll.
+# The long-poll time while a stopped handler or an isolated task (suspects.py) runs. It is short
+# because the worker can take more tasks afterwards, but a waiting poll would not notice.
 SHORT_WAIT_MS = 200
 
 
@@ -71,14 +73,14 @@ class Registration:
     def __init__(self, owner: Owner, name: str, capacity: int) -> None:
         self.epoch: int | None = None
         self.active: set[Run] = set()
-        """The runs that count against the capacity: those running or waiting for a slot."""
+        """The runs that count against the capacity: those running or not yet started."""
         self._owner = owner
         self._settings = owner.settings
         self._path = f"agents/{owner.settings.agent_id}/instances/{name}"
         self._capacity = capacity
-        # Give a slow node only a quarter of the lease: the long poll itself takes up to a third.
+        # Wait at most a quarter of the lease for a slow node: the long poll takes up to a third.
         self._affinity = Affinity(owner.settings.ttl_ms / 4)
-        # Runs by task id, until their outcomes are acknowledged.
+        # Held runs by task id, until their outcome is acknowledged or the cluster stops them.
         self._holding: dict[str, Run] = {}
         self._completions: dict[Run, _Completion] = {}
         self._completion_bytes = 0
@@ -130,7 +132,7 @@ class Registration:
         if self._holding.get(run.row.id) is run:
             del self._holding[run.row.id]
 
-    # --- Completions ---
+    # --- Sending the outcomes of tasks ---
 
     async def _commit(self, run: Run, operations: list[Operation]) -> None:
         """Commits a task's effects and its outcome (the last operation). Raises on rejection."""
@@ -164,9 +166,10 @@ class Registration:
     # --- Polls ---
 
     def _note_failure(self, began: float) -> None:
-        """Stops all runs as lost if the failed attempt began after the lease expired.
+        """Stops all runs as lost if the failed request began after the lease had expired.
 
-        Earlier attempts do not count, so a process that was blocked checks with the cluster first.
+        An earlier request does not count. So a process that was blocked past its lease tries to
+        reach the cluster once more before it gives up its tasks.
         """
         if began - self._renewed_at > self._settings.ttl_ms:
             self.stop_all("lost")
@@ -182,7 +185,7 @@ class Registration:
         return int((await call(self._owner.scope, operation, FOREVER, renew)).body["epoch"])
 
     def _wait_ms(self) -> int:
-        if self._carried:  # Do not wait: only the response acknowledges the completions.
+        if self._carried:  # No long poll: the response is needed to acknowledge the completions.
             return 0
         if self._owner.suspects.is_isolating:
             return SHORT_WAIT_MS
@@ -199,7 +202,9 @@ class Registration:
         for run in [*self._completions]:
             if self._named.get(run.row.id) is run:
                 del self._named[run.row.id]
-            else:  # `stop` lists only ids, so it could not distinguish this run from a later one.
+            # Send this completion separately. The response's `stop` list has only task ids, so a
+            # rejection could be mistaken for one of a later run of the task.
+            else:
                 self._settle(run, is_stored=False)
         self._carried = [*self._completions]
         most = MOST_HELD if now() >= self._large_takes_from else MOST_TAKEN_FROM_OLDER_NODES
@@ -235,7 +240,8 @@ class Registration:
                 self._large_takes_from = now() + UPGRADE_CHECK_MS
                 return
             self._return_completions()
-            # A task's result may have caused the rejection. If not, the next poll is rejected too.
+            # If the poll carried results, one of them may have caused the rejection, so poll again
+            # without them. Any other cause makes that poll fail too.
             if not (self._carried and is_refusal(error)):
                 raise
         except asyncio.CancelledError:
@@ -253,8 +259,8 @@ class Registration:
         for data in tasks:
             self._accept(load(TaskRow, data))
         if len(self._holding) > MOST_HELD:
-            # A poll returns already assigned tasks before new ones. So if a task's completion was
-            # rejected and a new task has filled its slot, it is no longer assigned to us.
+            # To stay within MOST_HELD, forget tasks whose completion was rejected and that were not
+            # returned. They are no longer ours: a poll returns assigned tasks before new ones.
             assigned = {data["id"] for data in tasks}
             for run in self._carried:
                 if run.row.id not in assigned:

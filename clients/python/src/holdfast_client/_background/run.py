@@ -1,4 +1,4 @@
-"""One attempt of a task: the state that handler and worker share, and the request that ends it."""
+"""Run: one execution of a task's handler. Holds its state, and sends its outcome."""
 
 import math
 import threading
@@ -59,29 +59,29 @@ class Run:
         self._is_sealed = False
         self.stop_reason: StopReason | None = None
         self.interrupt: Callable[[], object] | None = None
-        """Cancels an async handler."""
+        """A callback that cancels the handler. None unless an async handler has started."""
         self.has_returned = False
         self.on_overdue: Callable[[Run], None]
         """Set by the dispatcher. Sends the outcome without waiting any longer for the handler."""
         self.is_leaving: Callable[[], bool]
-        """Set by the dispatcher. True when the worker is closing, and begins no more steps."""
+        """Set by the dispatcher. Returns True once a closing worker allows no new steps."""
         self.commit: Callable[[Run, list[Operation]], Awaitable[None]]
         """Set by the registration. Commits the task's effects and outcome."""
         self.steps: Steps | None = None
-        """Created by the first step or wait."""
+        """The state of the run's steps. None until it is first needed."""
         self.mutex = threading.RLock()
-        """Guards `steps`, so that they see a stop as one atomic change."""
+        """Guards the state in `steps`, and makes stop() atomic for the threads that run steps."""
         self.outage_ms: float = 0
         """Set by the dispatcher. The worker's `outage_ms` option."""
         self.waited_ms: float | None = None
-        """Set by the dispatcher. How long the task has waited for its provider, if at all."""
+        """Set by the dispatcher. The time since a provider outage began, or None without one."""
         self._describe_error = describe_error
         self._drafts: list[DraftWriter] = []
-        self.is_abandoned = False  # If True, nothing more is sent for the task.
+        self.is_abandoned = False  # True once the task is lost or shut down. No outcome is sent.
 
     @property
     def effects(self) -> Operations:
-        """Created on first use, like `stopping`, because most handlers need neither."""
+        """The task's effects. Created lazily, like `stopping`, as most handlers need neither."""
         with self.mutex:
             if self._effects is None:
                 self._effects = Operations()
@@ -172,7 +172,7 @@ class Run:
     async def end(self, outcome: Outcome) -> None:
         """Sends the outcome, and returns when the cluster has acknowledged it.
 
-        The worker holds the task until then, or the cluster would deliver it again.
+        Until then, polls must report the task as held, or the cluster would deliver it again.
         """
         self._stop_drafts()
         effects = self._seal_effects()
@@ -188,7 +188,8 @@ class Run:
         if error is not None and not is_cancelled and not isinstance(error, Release):
             is_final = outcome.is_final or self.effects._has_raised(error)
             outage_delay_ms = None if is_final else self.outage_delay_ms(error)
-            # The cause of a StepFailed was printed when it occurred, unless it is replayed.
+            # Avoid printing a step's failure twice: Steps printed it when it occurred. A replayed
+            # StepFailed has no `__cause__`, and is printed here.
             if not (isinstance(error, StepFailed) and error.__cause__ is not None):
                 print_failure(self.row, error)
             if outage_delay_ms is not None and self._is_waiting:
@@ -196,13 +197,14 @@ class Run:
                 error = Release(outage_delay_ms)
             else:
                 logger.error("the handler of task %r failed", self.row.id, exc_info=error)
-                # A step can have more attempts than its task. If so, release the task instead.
+                # If the step has attempts left but the task allows only one, release the task below
+                # instead of failing it.
                 if not (self.steps and self.steps.is_retried(error) and self.row.max_attempts == 1):
                     await self._fail(error, is_final=is_final, outage_delay_ms=outage_delay_ms)
                     return
         try:
             if is_cancelled and error is None and effects and self.row.parent:
-                # A retried parent does not restart a child that has this error type.
+                # Commit with this error type, so that a retried parent does not restart the child.
                 end = self.step("fail", error=EFFECTS_KEPT)
             elif is_cancelled or error is not None:
                 own_ms = error.delay_ms if isinstance(error, Release) else None
@@ -230,7 +232,7 @@ class Run:
         try:
             await self.send(replace(self.action("suspend", vars(wait)), kind="repeatable"))
         except Fenced:
-            return  # An earlier request has succeeded, or this worker has lost the task.
+            return  # An earlier request has suspended the task, or this worker has lost it.
         except HoldfastError as refusal:
             outcome = outcome_of_refusal(f"wait {wait.name!r}", refusal)
             logger.error("task %r failed: %s", self.row.id, outcome.error)
@@ -255,14 +257,15 @@ class Run:
             return None
 
     def _delay_ms(self, own_ms: float | None) -> float | None:
-        """The longer of `own_ms` and the steps' backoff. None selects the task's own backoff."""
+        """Returns the longer of `own_ms` and the steps' backoff, or None for the task's default."""
         delays = [own_ms, self.steps.backoff_ms if self.steps else None]
         return max((each for each in delays if each is not None), default=None)
 
     async def _fail_with_reset(self, fields: dict[str, Any]) -> bool:
-        """Fails the task permanently and resets its steps' failure counts, for a manual retry.
+        """If this failure is final, sends it with a record that resets the steps' failure counts.
 
-        Returns False if the caller must send a plain `fail` instead.
+        A manual retry then starts with fresh counts. Returns False if the caller must send a plain
+        `fail` instead.
         """
         if fields.get("retry") is not False and self._attempt < self.row.max_attempts:
             return False
@@ -270,7 +273,7 @@ class Run:
             history = self.steps.history if self.steps else None
             if not (history or History(await read_records(self))).failures:
                 return False
-            # Storing the reset record lowers `attempt`, so the request must forbid a retry itself.
+            # Storing the reset record lowers `attempt`, which would allow a retry, so forbid one.
             reset = self.action("steps", {"name": RESET + new_id()})
             request = transaction_of([reset, self.action("fail", fields | {"retry": False})])
             await self.send(replace(request, kind="repeatable"))
@@ -288,7 +291,7 @@ class Run:
         described = self.describe(error)
         if outage_delay_ms is not None:
             texts = described or {}
-            # A timeout has no message, so store its class name, which would otherwise be lost.
+            # If the error has no message, like a timeout, store its class name as the message.
             described = {"type": OUTAGE_TYPE, "message": texts.get("message") or texts.get("type")}
             choices["delay_ms"] = outage_delay_ms
         choices["delay_ms"] = self._delay_ms(choices.get("delay_ms"))

@@ -63,6 +63,6 @@ class Step:
 
 
 def enclosing_step(run: Run) -> Step | None:
-    """The step of this run whose body has made the current call, if it is still executing."""
+    """Returns the step of `run` from whose body this is called, or None outside a step."""
     step = _current.get()
     return step if step is not None and step._run is run and step._is_executing else None

@@ -1,9 +1,9 @@
 """The state of one run's steps and waits.
 
-Frameworks swallow exceptions, so the first reason to end the run is recorded here, and the worker
-sends it whatever the handler does afterwards. The handler's threads and the background thread share
-this state under the run's mutex. Requests run in the background thread, and report their results
-only through this state.
+Frameworks may swallow exceptions. So the first reason to end the run is recorded here, and the
+worker reports it whatever the handler does afterwards. The handler's threads and the background
+thread share this state under the run's mutex. Requests run in the background thread, and report
+their results only through this state.
 """
 
 import asyncio
@@ -42,7 +42,8 @@ from .retries import OPTIONS, Retries
 from .run import LONGEST_MESSAGE, Run
 from .step import Step, enclosing_step
 
-# How long to wait for a handler after its run has ended, or for a stopped handler's steps.
+# How long to wait for a handler to return after its run has ended. Also how long to wait for the
+# pending steps of a handler that was stopped and has returned.
 GRACE_S = 5
 MOST_EFFECTS = 255
 LONGEST_TYPE = 128
@@ -65,8 +66,9 @@ _watch: ContextVar[Watch | None] = ContextVar("holdfast_watch", default=None)
 
 @contextmanager
 def watching() -> Iterator[Watch]:
-    """Records whether the block uses the task. Code in parallel branches is not observed."""
+    """Detects whether the block calls a step or wait, or changes `task.effects`."""
     watch = Watch()
+    # A context variable, so that calls in parallel branches do not count.
     token = _watch.set(watch)
     try:
         yield watch
@@ -91,7 +93,7 @@ class Steps:
         self._turns: dict[str, Turn] = {}
         self._children: list[ChildOutcome] | None = None
         self._retried: list[BaseException] = []  # Errors of steps that have attempts left.
-        # True once steps have overlapped. `attempt` then no longer counts one step's failures.
+        # True once steps have overlapped. Failures are then counted per step, not by `attempt`.
         self._has_branched = False
         self._has_reported_order = False
         self._unstored: list[StepFailed] = []
@@ -99,7 +101,7 @@ class Steps:
         self._pending: set[tuple[StepKind, str]] = set()
         self._bodies: set[asyncio.Task[Outcome]] = set()
         self._requests: set[Future[None]] = set()
-        # The request that new steps and waits must wait for.
+        # New steps and waits first wait for this request, which loads records or stores a failure.
         self._ready: Future[None] | None = None
         self._in_order = asyncio.Lock()
         self._ending: Outcome | Suspension | None = None
@@ -110,7 +112,7 @@ class Steps:
 
     @property
     def history(self) -> History | None:
-        """None until the records are loaded."""
+        """The stored records' outcomes, or None until the records are loaded."""
         return self._history if self._is_loaded else None
 
     def load(self) -> Future[None] | None:
@@ -148,7 +150,8 @@ class Steps:
                 self._pending.remove((kind, name))
                 self.order.end_call(name)
                 if (turn := self._turns.pop(name, None)) is not None:
-                    self.order.end(turn)  # The caller was interrupted before it took its outcome.
+                    # The call was interrupted, so let the next outcome through.
+                    self.order.end(turn)
                 self._notify()
 
     def take_signal(self, name: str, timeout_ms: float) -> Signal | None:
@@ -161,7 +164,7 @@ class Steps:
     def begin_children(
         self, name: str, tasks: Sequence[NewChild], timeout_ms: float
     ) -> Future[None]:
-        """Starts creating or collecting children. `name` is used for both a wait and a step."""
+        """Starts creating or collecting child tasks. `name` names both a step and a wait."""
         subject = f"wait {name!r}"
         with self._run.mutex:
             self._require_running()
@@ -220,7 +223,7 @@ class Steps:
             self._bodies.discard(body)
 
     def finish(self, step: Step, outcome: Outcome, retries: Retries) -> Future[None] | None:
-        """Accepts the outcome of a body. Returns the request that stores it, if there is one."""
+        """Handles a step body's outcome. Returns the request that stores it, if there is one."""
         effects = step.effects._seal()
         if outcome.error is not None:
             return self._fail(step, outcome.error, retries)
@@ -239,7 +242,7 @@ class Steps:
             return self._request(self._commit, step, value, [record, *effects])
 
     def turn_of(self, name: str) -> Future[None] | None:
-        """Returns the future that the step must wait for before it takes its outcome, if any."""
+        """Returns a future that resolves when step `name` may take its outcome, or None."""
         with self._run.mutex:
             return self._turns[name].granted if name in self._turns else None
 
@@ -285,7 +288,7 @@ class Steps:
             self.misuse(subject, f"is invalid: its {error}")
         if (kind, name) in self._used:
             self.misuse(subject, "is used twice in one run: add a counter or an id to the name")
-        # A pending wait is always alone, so one entry is enough to find an overlap.
+        # A pending wait excludes all other calls, so checking any one pending call is enough.
         if (other := next(iter(self._pending), None)) and "wait" in (kind, other[0]):
             remedy = "nothing may run beside a wait, so finish one before starting the other"
             self.misuse(subject, f"overlaps {other[0]} {other[1]!r}: {remedy}")
@@ -314,7 +317,8 @@ class Steps:
 
     def _fail(self, step: Step, error: BaseException, retries: Retries) -> Future[None] | None:
         if self._run.is_interrupted:
-            raise error  # Keep the step's drafts, because task.effects may still replace them.
+            # Skip _end_drafts(): an event in task.effects may still replace the drafts.
+            raise error
         step._end_drafts()
         if step.effects._has_raised(error):
             invalid = find_error(error, InvalidArgument)
@@ -347,14 +351,14 @@ class Steps:
             return None
 
     def _failure_of(self, name: str, error: BaseException) -> StepFailed:
-        """Truncates the error's texts as a node would, so that replays see the same failure."""
+        """Builds a StepFailed. Truncates its texts as a node does, so a replay sees the same."""
         texts = self._run.describe(error) or {}
         type = _truncate(re.sub(r"[\0-\x1f\x7f-\x9f]", "", texts.get("type") or ""), LONGEST_TYPE)
         failure = StepFailed(name, type, _truncate(texts.get("message") or "", LONGEST_MESSAGE))
         failure.__cause__ = error
         return failure
 
-    # --- Requests ---
+    # --- Requests that load and store records ---
 
     def _request(
         self, work: Callable[..., Coroutine[Any, Any, None]], *values: object
@@ -385,7 +389,10 @@ class Steps:
     async def _write(
         self, name: str, operations: list[Operation], deliver_to: str | None = None
     ) -> StepRecord | None:
-        """Returns the existing record, if any. Queues a turn for step `deliver_to` at its seq."""
+        """Commits a record. If one with this name already exists, returns that record instead.
+
+        With `deliver_to`, queues that step's outcome for delivery in the order of this record.
+        """
         with self.order.committing():
             seq, existing = await write_record(self._run, name, operations)
             with self._run.mutex:
@@ -420,14 +427,15 @@ class Steps:
                 self.backoff_ms = max(self.backoff_ms or 0, delay_ms)
 
     async def _store_failed(self, failure: StepFailed) -> None:
-        """Stores a final failure under the step's name, once the handler has continued past it."""
+        """Stores a permanent failure as the step's result, after the handler has caught it."""
         error = {"type": failure.type, "message": failure.message}
         record = self._run.action("steps", {"name": failure.step, "error": error})
         async with self._in_order:
             with self._storing(failure.step):
                 stored = await self._write(failure.step, [record])
                 if stored is not None and stored.status != "failed":
-                    # The stored step succeeded, so the handler has taken the wrong branch.
+                    # The step is stored as successful, but the handler has continued as if it had
+                    # failed. Release the task, so that it is replayed with the stored value.
                     self._end(Outcome(error=Release()))
 
     async def _collect(self, children: Children, wait: Suspension) -> None:
@@ -452,7 +460,7 @@ class Steps:
         try:
             yield
         except HoldfastError as error:
-            # The task's own epoch is stale (operation 0), not that of an effect.
+            # If operation 0 (the record) is fenced, the task is lost. Later operations are effects.
             if isinstance(error, Fenced) and not error.problem.get("op"):
                 self._run.stop("lost")
             else:
@@ -462,7 +470,7 @@ class Steps:
         for request in [*self._requests]:
             request.cancel()
 
-    # --- The end of the run ---
+    # --- Ending the run ---
 
     def _end(self, ending: Outcome | Suspension) -> None:
         with self._run.mutex:
@@ -484,8 +492,9 @@ class Steps:
         if self._ending is not None or self._has_handler_returned:
             thread.soon(self._advance)
 
+    # The methods from here on run in the background thread.
     def _advance(self) -> None:
-        """Ends the run once it is idle. This and the next methods run in the background thread."""
+        """Once no step or request is pending, stops the handler, or ends the run if it returned."""
         run, later = self._run, asyncio.get_running_loop().call_later
         with run.mutex:
             if run.has_returned:
@@ -533,7 +542,7 @@ class Steps:
             self._advance()
 
     def close(self) -> Outcome | Suspension | None:
-        """Cancels all requests. Returns the ending that overrides the handler's outcome, if any."""
+        """Cancels all requests. Returns any recorded outcome, which overrides the handler's."""
         with self._run.mutex:
             self._cancel_requests()
             self._history.outcomes.clear()

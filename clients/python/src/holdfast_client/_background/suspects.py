@@ -1,4 +1,4 @@
-"""Isolates suspects: tasks that may have crashed their earlier workers start one at a time."""
+"""Starts suspects one at a time. A suspect is a task that may have crashed earlier workers."""
 
 import asyncio
 import math
@@ -21,7 +21,7 @@ class Suspects:
 
     @property
     def is_isolating(self) -> bool:
-        """While this is true, the worker takes no tasks, and releases further suspects."""
+        """While this is true, the worker takes no tasks, and releases other suspects."""
         return self._chosen is not None and now() < self._isolated_until
 
     def includes(self, run: Run) -> bool:
@@ -39,12 +39,12 @@ class Suspects:
         release.add_done_callback(self._releases.discard)
 
     async def wait_for_releases(self) -> None:
-        """Waits until the other suspects are released: a crash would use up their last attempt."""
+        """Waits until the other suspects are released, or a crash would use their last attempt."""
         while self._releases:
             await asyncio.wait(self._releases)
 
     def note_start(self, run: Run) -> None:
-        """Starts the `isolate_ms` period only now: the suspect may have waited for a slot."""
+        """Starts the `isolate_ms` period with the suspect's handler, not while it is queued."""
         if run is self._chosen:
             self._isolated_until = now() + self._isolate_ms
 

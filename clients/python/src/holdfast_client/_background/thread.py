@@ -19,7 +19,8 @@ is_current = contextvars.ContextVar("holdfast_background", default=False)
 """True in code that runs in the background thread."""
 
 _mutex = threading.RLock()  # Reentrant, because a signal handler may interrupt its holder.
-_loops: dict[int, asyncio.AbstractEventLoop] = {}  # By pid, because threads do not survive a fork.
+# One loop per process id, because the thread does not survive a fork.
+_loops: dict[int, asyncio.AbstractEventLoop] = {}
 _tasks: set[asyncio.Task[Any]] = set()  # Strong references: a loop holds its tasks only weakly.
 
 
@@ -74,7 +75,7 @@ def cancel(task: asyncio.Task[Any]) -> None:
 
 
 def start(work: Callable[..., Coroutine[Any, Any, Result]], *values: object) -> Future[Result]:
-    """Runs the function in the background thread. Any thread can cancel the future."""
+    """Runs the coroutine function in the background thread. Any thread can cancel the future."""
     future: Future[Result] = Future()
 
     def finish(task: asyncio.Task[Result]) -> None:
