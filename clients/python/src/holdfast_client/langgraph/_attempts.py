@@ -1,7 +1,8 @@
 """The state that lets a retried task continue the graph run that `prepare` started.
 
-Every attempt gives the same answers to the same interrupt ids. So it must see the answered nodes as
-the first attempt saw them, because LangGraph appends an answer to those that a node already has.
+Every attempt resumes the graph with the same answers, and LangGraph appends each answer to those
+that a node already has. So rewind() hides the answers of earlier attempts, or they would count
+twice.
 """
 
 import re
@@ -35,10 +36,11 @@ class Attempt:
         self, task: Task | AsyncTask, writer: str, keys: ThreadKeys, run: RunRecord
     ) -> None:
         self.task_id, self.user_id, self.client = task.id, task.user_id, task.client
-        self.writer = writer  # Distinguishes the task from an earlier one with the same id.
+        # Identifies the graph run in stored records, even if a later task reuses the task id.
+        self.writer = writer
         # These writes are added to every commit of the run, until one commit has succeeded.
         self.unstored = [Write(keys.run(writer), run), Write(keys.last_run, {"writer": writer})]
-        self.answers: dict[str, Answer] = {}  # By LangGraph's task id.
+        self.answers: dict[str, Answer] = {}  # This run's answers, by LangGraph's task id.
         self._keys = keys
         self._open, self._answered = set(run["open"]), set(run["answered"])
 
@@ -47,7 +49,7 @@ class Attempt:
         return self
 
     def mark_interrupts(self, writes: Sequence[tuple[str, Any]]) -> list[Write]:
-        """Timestamps new interrupts, so that queued answers to earlier ones cannot match them."""
+        """Returns writes that timestamp new interrupts, so older answers cannot match them."""
         return [
             Write(self._keys.interrupt(id), {}, must_be_new=True, or_skip=True)
             for channel, value in writes
@@ -59,7 +61,7 @@ class Attempt:
     def rewind(
         self, rows: list[Row[WritesRecord]], writes: list[PendingWrite]
     ) -> list[PendingWrite]:
-        """Removes from the pending writes this run's answers, and answers without an id."""
+        """Returns the pending writes, minus this run's answers and answers without an id."""
         counts = {task: len(value) for task, c, value in writes if c == RESUME and task != NO_TASK}
         answers = {
             task: Answer(id=id, index=counts.get(task, 0))
@@ -70,7 +72,8 @@ class Attempt:
         }
         for record in (row.value for row in rows):
             stored, task = record.get("answer"), record["task_id"]
-            # Some versions of LangGraph give all interrupts of a node the same id.
+            # If the node is interrupted again, ignore another run's stored answer. Its id may match
+            # only because some versions of LangGraph give all interrupts of a node the same id.
             is_next = task in answers and record.get("writer") != self.writer
             if stored and stored["id"] in self._answered and not is_next:
                 answers[task] = stored

@@ -8,15 +8,15 @@ MOST_HASHED_BYTES = 16 << 20
 
 class Cache:
     def __init__(self, size: int) -> None:
-        # Where each channel's last value ends in its chain, by the key prefix of its values.
+        # Maps a channel's key prefix to where its last value ends in its chain of pieces.
         self.ends = Recent[ChainEnd](size)
-        # By digest: the last values of the most active channels.
+        # Recent values and their SHA-256 state, by digest. Avoids rehashing a value that grows.
         self.hashed = Recent[Hashed](MOST_HASHED_BYTES, lambda hashed: len(hashed.middle))
-        # User ids, by the key of the thread's entry. An empty string means that it has no user.
+        # Maps the key of a LangGraph thread's entry to its user id, or to "" if it has no user.
         self.users = Recent[str](size)
 
     def note_read(self, values: str, end: ChainEnd) -> None:
-        """Caches `end`, unless the chain has grown past it: only its end can be extended."""
+        """Caches `end`, unless a later end of the same chain is cached: only that is extendable."""
         with self.ends.lock:
             known = self.ends.get(values)
             is_ahead = known is not None and known.chain == end.chain and known.length > end.length

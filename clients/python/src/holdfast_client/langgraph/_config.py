@@ -12,8 +12,8 @@ from .. import _checks as check
 from ._attempts import Attempt
 from ._layout import ThreadKeys
 
-# The member of `configurable` that `prepare` sets. LangGraph keeps names with two underscores out
-# of traces and metadata.
+# The key under which `prepare` puts the Attempt into `configurable`. The two leading underscores
+# keep it out of LangGraph's traces and metadata.
 ATTEMPT = "__holdfast_attempt"
 
 
@@ -68,7 +68,7 @@ def place_of(config: RunnableConfig) -> Place:
 
 
 def user_of(config: RunnableConfig) -> str | None:
-    """Returns the run's user. Applications put anything in `user_id`, so no value is an error."""
+    """Returns the run's user id, if any. Tolerates an invalid `user_id`: it can hold anything."""
     given, attempt = configurable_of(config).get("user_id"), attempt_of(config)
     if given is None:
         return None if attempt is None else attempt.user_id

@@ -15,7 +15,7 @@ Operator = Callable[[Any, Any], bool]
 
 
 def _is_equal(a: Any, b: Any) -> bool:
-    """Unlike `==`, this distinguishes True from 1, as JSON does."""
+    """Compares JSON values. Unlike `==`, it distinguishes True from 1."""
     if isinstance(a, dict) and isinstance(b, dict):
         return a.keys() == b.keys() and all(_is_equal(a[name], b[name]) for name in a)
     if isinstance(a, list) and isinstance(b, list):
@@ -89,5 +89,5 @@ def compile_filter(pattern: Mapping[str, Any] | None) -> Predicate:
         check.json_object(pattern, "filter")
     if not pattern:
         return lambda value: True
-    # Tuples become lists, and enumerations their values, as in stored values.
+    # Encode and decode the filter, so that its tuples and enums compare equal to stored JSON.
     return _compile(json.loads(encode(pattern)), "filter")

@@ -11,7 +11,7 @@ from ._plans import Plan
 from ._reader import CheckpointRow, Reader, WritesRow, range_of
 from ._requests import MOST_ROWS, Range, only, read_range
 
-# The first page is small, because a snapshot is often among the nearest ancestors.
+# The first page is small, because a channel's full value is often in one of the nearest ancestors.
 FIRST_PAGE_ROWS = 50
 
 
@@ -29,7 +29,7 @@ def read_history(
     while unseeded and next_id is not None:
         page_rows = MOST_ROWS if seen else FIRST_PAGE_ROWS
         page = yield from _page_from(Place(keys, ns, next_id), page_rows)
-        # For each ancestor, the channels whose writes are needed from it.
+        # Maps each ancestor's checkpoint id to the channels whose writes must be read from it.
         steps: dict[str, set[str]] = {}
         while unseeded and next_id in page and next_id not in seen:
             record = page[next_id].value
@@ -67,7 +67,8 @@ def _writes_backwards(
 ) -> Plan[list[PendingWrite]]:
     prefix = reader.keys.writes(ns)
     starts = [reader.keys.writes(ns, checkpoint_id) for checkpoint_id in steps]
-    before = max(starts).removesuffix("/") + "0"  # "0" is the character that follows "/".
+    # Replace "/" with the next character, "0", so that the range includes the last prefix's keys.
+    before = max(starts).removesuffix("/") + "0"
     rows: dict[str, list[WritesRow]] = {checkpoint_id: [] for checkpoint_id in steps}
     wanted = []
     for row in (yield from read_range(Range(prefix, after=min(starts), before=before))):

@@ -9,7 +9,7 @@ from .. import safe_id
 THREADS = "lg-py/threads/"
 CLOCKS = "lg-py/clocks/"
 
-# Three names and a thread's id must fit into a key of 384 bytes.
+# Longer names are hashed, so that three names and a thread id fit into a key of 384 bytes.
 LONGEST_NAME = 66
 
 
@@ -25,7 +25,7 @@ class Bytes(TypedDict, total=False):
 
 
 class Value(Bytes):
-    """The output of the serializer."""
+    """A serialized value: its bytes, and the type tag that LangGraph's serializer returned."""
 
     type: str
 
@@ -42,7 +42,8 @@ class CheckpointRecord(TypedDict):
 class RunRecord(TypedDict):
     """The state of the thread when the task's first attempt began."""
 
-    base: str  # The id of the newest checkpoint, or "" if there was none or this run wrote it.
+    # The id of the newest checkpoint, or "" if there was none or this graph run wrote it.
+    base: str
     open: list[str]  # The ids of that checkpoint's open interrupts.
     answered: list[str]  # The ids of the open interrupts that the task answers.
 
@@ -55,7 +56,8 @@ class Answer(TypedDict):
 class WritesRecord(TypedDict):
     task_id: str
     task_path: str
-    writes: list[tuple[int, str, str, int]]  # Index, channel, type and length.
+    # Per write: its index, channel, type and length in `data`.
+    writes: list[tuple[int, str, str, int]]
     data: Bytes  # The serialized values, one after the other.
     writer: NotRequired[str]
     answer: NotRequired[Answer]
@@ -73,7 +75,7 @@ def last_segment_of(key: str) -> str:
 
 
 def just_after(key: str) -> str:
-    """An exclusive upper bound that still includes `key`: no segment has a character below "!"."""
+    """Returns an exclusive upper bound that includes `key`. Keys have no character below "!"."""
     return key + "!"
 
 
@@ -83,7 +85,8 @@ def thread_prefixes_of(prefix: str) -> list[str]:
         return [THREADS]
     may_be_plain = safe_id(prefix) == prefix or not safe_id(prefix + "x").startswith("@")
     starts = [prefix] if may_be_plain else []
-    # An id that begins with @ is always escaped, and its key begins with "@:40" unless it is long.
+    # Prepend @ to make safe_id() escape the prefix, then remove that @ (":40") again. Long ids are
+    # hashed and begin with "@@". If the prefix itself is hashed, scan all escaped ids.
     escaped = safe_id("@" + prefix)
     starts += ["@" + escaped[4:], "@@"] if escaped.startswith("@:40") else ["@"]
     return [THREADS + start for start in starts]

@@ -1,7 +1,7 @@
-"""Limits the requests of one LangGraph thread, or of one store.
+"""Limits the concurrent requests of one LangGraph thread, or of one store.
 
-A step with thousands of nodes would otherwise start as many requests, which miss their deadlines
-while they wait for a connection.
+A graph step with thousands of nodes would otherwise start thousands of requests, which would miss
+their deadlines while they wait for a connection.
 """
 
 import asyncio
@@ -12,7 +12,7 @@ MOST_REQUESTS = 16
 
 
 class Limiter:
-    """Holds semaphores weakly. Each lives at least as long as a call holds it or waits for it."""
+    """Provides one semaphore per id. It is freed once no call holds it or waits for it."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -23,7 +23,7 @@ class Limiter:
         with self._lock:
             if (slot := self._blocking.get(thread_id)) is None:
                 slot = self._blocking[thread_id] = threading.Semaphore(MOST_REQUESTS)
-            self._last = slot  # Keeps the semaphore alive for the thread's next step.
+            self._last = slot  # A strong reference, so the next call can reuse the semaphore.
             return slot
 
     def aslot(self, thread_id: str) -> asyncio.Semaphore:

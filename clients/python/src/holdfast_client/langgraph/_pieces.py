@@ -1,6 +1,6 @@
-"""Stores large values as chains of pieces, with one item per piece.
+"""Splits large values into pieces, one item each. A value's sequence of pieces is its chain.
 
-A value that has only grown at its end extends the chain of the previous value.
+If a channel's new value only appends to the previous one, it reuses that chain and adds pieces.
 """
 
 import hashlib
@@ -27,7 +27,7 @@ SMALL_RECORD = 64 * 1024
 
 @dataclass(frozen=True)
 class ChainEnd:
-    """Where a value ends in its chain."""
+    """The position in a chain of pieces at which a value ends, with the value's digest."""
 
     chain: str
     length: int
@@ -37,7 +37,7 @@ class ChainEnd:
 
 @dataclass(frozen=True)
 class Hashed:
-    """The bytes between a value's head and tail, and the state of SHA-256 after them."""
+    """A value without its head and tail bytes, and the SHA-256 state after hashing it."""
 
     middle: memoryview
     state: "hashlib._Hash"
@@ -56,7 +56,7 @@ def _digest_of(data: bytes | memoryview) -> str:
 
 
 def _hash_start(data: bytes, before: ChainEnd, hashed: Recent[Hashed] | None) -> "hashlib._Hash":
-    """Hashes `before.length` bytes after the head. Reuses the cached state if they match."""
+    """Returns the SHA-256 state of the `before.length` bytes after the head, cached if possible."""
     if hashed is not None and (last := hashed.get(before.sha256)):
         hashed.set(before.sha256, None)
         if data.startswith(last.middle, HEAD_BYTES, -TAIL_BYTES):
@@ -72,9 +72,10 @@ def cut(
     before: ChainEnd | None = None,
     hashed: Recent[Hashed] | None = None,
 ) -> tuple[Bytes, ChainEnd | None]:
-    """Decides how to store the data, and adds its pieces to `writes`.
+    """Returns the stored form of `data`, and its chain's end, if any. Adds pieces to `writes`.
 
-    Writes that continue the chain at `before` fail unless it still ends there.
+    If `data` extends the value that ends at `before`, the new pieces continue that chain. Their
+    writes fail if the chain was deleted or extended in the meantime.
     """
     if len(data) <= small:
         return {"base64": _base64(data)}, None
@@ -100,7 +101,7 @@ def cut(
 
 @dataclass(frozen=True)
 class Pieces:
-    """The pieces of some values of one thread."""
+    """The pieces that were read from one LangGraph thread, by chain id."""
 
     keys: ThreadKeys
     chains: dict[str, list[Row[bytes]]]
@@ -128,7 +129,7 @@ def read_pieces(keys: ThreadKeys, wanted: Iterable[Bytes]) -> Plan[Pieces]:
     for stored in wanted:
         if "chain" in stored:
             lengths[stored["chain"]] = max(stored["length"], lengths.get(stored["chain"], 0))
-    overhead = MOST_ROWS * 1024  # A page may consist of tiny pieces, each with its metadata.
+    overhead = MOST_ROWS * 1024  # Allow 1 KiB of metadata for each row of a page.
     ranges = [
         Range(
             keys.pieces(chain), before=keys.piece(chain, length), most_bytes=2 * length + overhead

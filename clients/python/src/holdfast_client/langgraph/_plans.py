@@ -1,4 +1,4 @@
-"""Runs plans. This is the only code of the checkpointer and the store that does I/O.
+"""Runs plans, through which the checkpointer and the store do all their I/O.
 
 A plan is a generator that yields requests and receives their results or errors, so the same plan
 works with the blocking and the asyncio client.
@@ -21,14 +21,14 @@ T = TypeVar("T")
 
 class Write(NamedTuple):
     key: str
-    value: object = None  # If None, the operation only checks that the item exists.
+    value: object = None  # If None and not `deletes`, only check that the item exists.
     must_be_new: bool = False
     or_skip: bool = False
     deletes: bool = False
     user_id: str | None = None  # Overrides the user id of the whole commit.
 
     def operation(self, user_id: str | None) -> Operation:
-        """Builds the operation. The caller has already validated the application's input."""
+        """Builds the operation without validating it: the caller has checked the input."""
         path = "items/" + quote(self.key, safe="/@:")
         if self.deletes:
             return Operation("DELETE", path, "write", or_skip=self.or_skip)
@@ -84,7 +84,7 @@ class Delete:
 
 @dataclass(frozen=True)
 class Call:
-    """Any other work, as a blocking function and an async function."""
+    """A request to call a function: `run` with the blocking client, or `arun` with asyncio."""
 
     run: Callable[[Holdfast], object]
     arun: Callable[[AsyncHoldfast], Awaitable[object]]
@@ -96,7 +96,7 @@ class Embed(Call):
 
 @dataclass(frozen=True)
 class Found(Generic[T]):
-    """An element of a listing."""
+    """Wraps a result that a Listing yields to its consumer, to distinguish it from a request."""
 
     value: T
 

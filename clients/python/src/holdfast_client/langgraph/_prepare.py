@@ -19,7 +19,7 @@ from ._plans import Plan
 from ._reader import Reader, WritesRow, range_of
 from ._requests import PAGE_BYTES, Range, only, read_range, read_ranges
 
-# With an answer for this id, LangGraph resumes the run but answers no interrupt.
+# A dummy interrupt id. Answering it makes LangGraph resume the run without answering any interrupt.
 NO_INTERRUPT = "0" * 32
 
 
@@ -32,7 +32,7 @@ def _is_by_id(resume: object) -> bool:
 
 
 def _writer_of(task: Task | AsyncTask) -> str:
-    """Identifies the graph run: the task, plus the step, because each step has its own run."""
+    """Returns an id for the graph run: the task's id and creation time, and any enclosing step."""
     step = enclosing_step(task._run)
     return f"{task.id} {task.created_at.isoformat()}" + (f" {step.name}" if step else "")
 
@@ -42,9 +42,10 @@ def _is_same_task(writer: str, other: str) -> bool:
 
 
 def _open_interrupts(reader: Reader, rows: list[WritesRow], writer: str) -> Plan[dict[str, bool]]:
-    """Maps each open interrupt's id to whether another step of the writer's task raised it.
+    """Returns the open interrupts by id. A value is True if another step of this task raised it.
 
-    Omits the writer's own interrupts, which a client that stores no run records may have left.
+    Omits those that `writer` itself raised. They can exist if an earlier attempt used a client that
+    stores no RunRecord.
     """
     finished = {row.value["task_id"] for row in rows if _is_output(row)}
     asking = [
@@ -66,9 +67,10 @@ def _open_interrupts(reader: Reader, rows: list[WritesRow], writer: str) -> Plan
 def _bind(
     keys: ThreadKeys, resume: Any, is_own: dict[str, bool], given: datetime
 ) -> Plan[list[str]]:
-    """Returns the open interrupts that `resume` answers, for a task created at time `given`.
+    """Returns the ids of the open interrupts that `resume` answers.
 
-    A task's own interrupts are always newer than that, but it may answer them in another step.
+    An answer without ids skips interrupts raised after `given`, the task's creation time, unless
+    another step of the same task raised them (`is_own`).
     """
     open_ids = sorted(is_own)
     if resume is None:
@@ -88,16 +90,16 @@ def _with_bound_answers(command: Command[Any], run: RunRecord) -> Command[Any]:
     if _is_by_id(resume):
         answers = {id: resume[id] for id in run["answered"] if id in resume}
     elif len(run["answered"]) > 1:
-        return command  # LangGraph rejects this command, and asks for interrupt ids.
+        return command  # The answer is ambiguous, so let LangGraph reject it and ask for ids.
     else:
         answers = dict.fromkeys(run["answered"], resume)
     if run["open"] and not answers:
-        command = Command()  # Drop the command's update too, because its answer came too late.
+        command = Command()  # The command answers no open interrupt, so drop its update too.
     return replace(command, resume=answers or {NO_INTERRUPT: None})
 
 
 def _without_stored_update(command: Command[Any], rows: list[WritesRow], writer: str) -> Any:
-    """Drops `update` and `goto` if an earlier attempt stored them, or they would apply twice."""
+    """Drops `update` and `goto` if an earlier attempt stored them, so they do not apply twice."""
     own = [row for row in rows if row.value.get("writer") == writer]
     if any(row.value["task_id"] == NO_TASK and _is_output(row) for row in own):
         return None if command.resume is None else Command(resume=command.resume)
@@ -126,7 +128,8 @@ def prepare(
 
     newest_id = last_segment_of(newest[0].key) if newest else ""
     rows = (yield from read_range(Range(keys.writes("", newest_id)))) if newest else []
-    # At an older checkpoint, LangGraph runs the step again, so its interrupts are not known yet.
+    # When forking from an older checkpoint, pass the answer on unchanged. LangGraph runs that step
+    # again, so the ids of its interrupts are not known yet.
     is_fork = place.checkpoint_id not in ("", newest_id)
     resume = given.resume if isinstance(given, Command) and not is_fork else None
     if runs:

@@ -26,7 +26,7 @@ def range_of(place: Place) -> Range:
 
 @dataclass(frozen=True)
 class Parts:
-    """The items that were read for one checkpoint, except its pieces."""
+    """The items that were read for one checkpoint, except the pieces of its large values."""
 
     row: CheckpointRow
     writes: list[WritesRow]
@@ -43,7 +43,7 @@ class Parts:
 class Loaded:
     saved: CheckpointTuple
     writes: list[WritesRow]
-    ends: dict[str, ChainEnd]  # By channel, for the values that are stored in pieces.
+    ends: dict[str, ChainEnd]  # Each large value's end in its chain of pieces, by channel.
 
 
 @dataclass(frozen=True)
@@ -58,7 +58,8 @@ class Reader:
         pieces = yield from read_pieces(self.keys, wanted)
         loaded = []
         for parts in all_parts:
-            # A value may be missing legitimately, for example if a DeltaChannel became a list.
+            # If values are missing, check whether the checkpoint was deleted. They can also be
+            # missing legitimately, for example if a DeltaChannel became a list.
             lacks_values = len(parts.values) < len(parts.row.value["channels"])
             if lacks_values and (yield from self._is_deleted(parts.row)):
                 continue

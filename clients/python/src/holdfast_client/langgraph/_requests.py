@@ -100,7 +100,7 @@ def only(key: str, most_bytes: int = 4096) -> Range:
 
 
 def read_ranges(ranges: Sequence[Range]) -> Plan[list[list[Row[Any]]]]:
-    """The rows of each range, with their values."""
+    """Reads the ranges in shared transactions. Returns each range's rows, with their values."""
     found: list[list[Row[Any]]] = [[] for _ in ranges]
 
     def size_of(i: int) -> tuple[int, int]:
@@ -124,7 +124,7 @@ def _size_of(group: Sequence[Operation]) -> tuple[int, int]:
 
 
 def write_all(user_id: str | None, first: Sequence[Write], last: Sequence[Write]) -> Plan[None]:
-    """Executes the writes in order. The `last` ones are in one transaction."""
+    """Commits `first` and then `last`, in order. `last` is never split across transactions."""
     groups = [*([write] for write in first), last]
     encoded = ([write.operation(user_id) for write in group] for group in groups if group)
     for batch in _batches_of(encoded, MOST_BYTES_SENT, _size_of):

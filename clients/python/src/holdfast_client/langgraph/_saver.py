@@ -37,8 +37,9 @@ T = TypeVar("T")
 class HoldfastSaver(BaseCheckpointSaver[str]):
     """Stores LangGraph's threads as items under `lg-py/`.
 
-    `graph.compile(checkpointer=HoldfastSaver(hf))` serves `invoke` and `ainvoke`, with either kind
-    of client. The saver remembers the last value's length and digest for `cache_size` channels.
+    `graph.compile(checkpointer=HoldfastSaver(hf))` supports `invoke` and `ainvoke`, with either
+    kind of client. For up to `cache_size` channels, the saver caches the last value's length and
+    digest, so that it can store only what was appended.
     """
 
     def __init__(
@@ -60,7 +61,7 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
         self._limiter = Limiter()
 
     def __deepcopy__(self, memo: object) -> Self:
-        """A copy of a graph shares the connections, and reads the same threads."""
+        """Returns a shallow copy, so that a copied graph shares the connections and caches."""
         return copy.copy(self)
 
     def prepare(
@@ -163,7 +164,7 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
         return await self._arun(config, self._history(config, channels))
 
     def get_next_version(self, current: str | None, channel: None = None) -> str:
-        """The random part keeps two branches from giving different values the same version."""
+        """Returns a counter plus a random suffix, so that two branches never share a version."""
         count = 0 if current is None else int(str(current).partition(".")[0])
         return f"{count + 1:012}.{os.urandom(8).hex()}"
 

@@ -1,4 +1,4 @@
-"""LangGraph's long-term memory."""
+"""HoldfastStore, which implements LangGraph's store interface for long-term memory."""
 
 import asyncio
 import copy
@@ -53,24 +53,24 @@ class HoldfastStore(BaseStore):
         self._has_warned = False
 
     def __deepcopy__(self, memo: object) -> Self:
-        """A copy of a graph shares the connections, and reads the same memories."""
+        """Returns a shallow copy, so that a copied graph shares the connections."""
         return copy.copy(self)
 
     def batch(self, ops: Iterable[Op]) -> list[Result]:
-        """Executes all reads, and then the last put of each key."""
+        """Executes all reads first, then the writes. Of several puts of one key, the last wins."""
         return run(self._hf, self._plan(list(ops)))
 
     async def abatch(self, ops: Iterable[Op]) -> list[Result]:
         return await arun(self._async_hf, self._plan(list(ops)), self._slot)
 
     def _slot(self, request: Request) -> asyncio.Semaphore:
-        """The model has its own semaphore, so a slow model delays only the calls that use it."""
+        """Picks a semaphore. Embedding has its own, so a slow model blocks no other requests."""
         return self._limiter.aslot("model" if isinstance(request, Embed) else "cluster")
 
     def reindex(self, namespace: tuple[str, ...]) -> int:
-        """Embeds the memories in and below the namespace that have no vectors of this model.
+        """Embeds the memories in and below `namespace` that lack vectors from the index's model.
 
-        Returns their number.
+        Returns the number of memories that were updated.
         """
         return run(self._hf, self._reindex(namespace))
 

@@ -1,4 +1,4 @@
-"""Semantic search: the vectors in the store's items. The TypeScript client has the same rules."""
+"""Embeds the store's memories and searches them. The TypeScript client has the same rules."""
 
 import json
 import warnings
@@ -54,7 +54,8 @@ class StoreIndex:
 
     def _texts_of(self, memory: Stored) -> list[str]:
         paths = self._paths if memory.get("index") is None else memory["index"] or []
-        value = json.loads(encode(memory["value"]))  # Normalize to the form that `reindex` reads.
+        # Encode and decode the value, so that it yields the same texts as in `reindex`.
+        value = json.loads(encode(memory["value"]))
         texts = (text for path in paths for text in get_text_at_path(value, path))
         return [text for text in dict.fromkeys(texts) if text.strip()]
 
@@ -86,7 +87,8 @@ class StoreIndex:
 
     def search(self, query: str, op: SearchOp) -> Plan[list[SearchItem]]:
         prefix, model = prefix_of(op.namespace_prefix), self._embeddings
-        compile_filter(op.filter)  # Only validates, to raise the same errors as without a query.
+        # Only validates, so that a bad filter raises the same error as in a search without a query.
+        compile_filter(op.filter)
         check.integer()(op.offset, "offset")
         check.integer()(op.limit, "limit")
         check.integer(0, MOST_ROWS)(op.offset + op.limit, "offset + limit")
@@ -116,7 +118,8 @@ class StoreIndex:
 
     def _patch(self, row: ItemRow) -> Plan[bool]:
         patch = {self._field: row.value[self._field]}
-        with suppress(PreconditionFailed, NotFound):  # The item has changed since the scan.
+        # Skip an item that has changed since the scan.
+        with suppress(PreconditionFailed, NotFound):
             yield Call(
                 lambda hf: hf.items.patch(row.key, patch, if_match=row.revision),
                 lambda hf: hf.items.patch(row.key, patch, if_match=row.revision),
@@ -139,7 +142,8 @@ class StoreIndex:
             for row in page.items:
                 memory_of(Item, row)
             rows = [row for row in page.items if self._lacks_vectors(row.value)]
-            # The model may reject one text, or the batch size. Any other error recurs below.
+            # If the batch fails, each memory is embedded separately below: the model may reject one
+            # text, or the batch size. Any other error is raised again there.
             with suppress(Exception):
                 yield from self.embed([row.value for row in rows])
             for row in rows:

@@ -41,7 +41,7 @@ def search(op: SearchOp) -> Plan[list[SearchItem]]:
         memory = memory_of(SearchItem, row)
         if matches(memory.value):
             found.append(memory)
-        if len(found) > 2 * window.stop:  # Keep only the candidates for the requested page.
+        if len(found) > 2 * window.stop:  # Limit memory: drop matches beyond the requested page.
             found.sort(key=_newest_first)
             del found[window.stop :]
 
@@ -53,7 +53,8 @@ def _read_namespaces(keys: list[str]) -> Plan[list[Namespace]]:
     rows = yield Get(keys)
     found = [memory_of(Item, row).namespace for row in rows.values()]
     for key in keys:
-        if key not in rows:  # Deleted since the scan, but its namespace may have other items.
+        # The item was deleted since the scan, so look for another one in its namespace.
+        if key not in rows:
             siblings = yield from read_range(Range(siblings_of(key), page_rows=1, is_one_page=True))
             found += [tuple(row.value["namespace"]) for row in siblings]
     return found

@@ -1,4 +1,4 @@
-"""Lists and deletes threads."""
+"""Lists and deletes LangGraph threads."""
 
 from dataclasses import dataclass
 from datetime import datetime
@@ -19,7 +19,7 @@ class Thread:
     thread_id: str
     user_id: str | None
     updated_at: datetime
-    """When its last checkpoint was written."""
+    """When the thread's last checkpoint was written."""
 
 
 def _thread_of(entry: Row[Any]) -> Thread:
@@ -43,7 +43,7 @@ def delete_thread(cache: Cache, keys: ThreadKeys) -> Plan[None]:
 
 
 def _cluster_time() -> Plan[datetime | None]:
-    """Returns a time that the cluster has reached, because this machine's clock may be wrong."""
+    """Returns the cluster's time, or a lower bound for it. The local clock may be wrong."""
     key = CLOCKS + new_id()
     try:
         yield Commit([Operation("PUT", f"items/{key}?ttl_ms=600000", "write", {}, b"0", True)])
@@ -74,7 +74,7 @@ def delete_idle(cache: Cache, idle_ms: float) -> Plan[int]:
             thread = _thread_of(entry)
             if (now - thread.updated_at).total_seconds() * 1000 < idle_ms:
                 continue
-            # The thread may have run since its page was read.
+            # Reread the entry, and skip a thread that has run since the page was read.
             if (yield from read_range(only(entry.key))) == [entry]:
                 yield from delete_thread(cache, ThreadKeys(thread.thread_id))
                 deleted += 1

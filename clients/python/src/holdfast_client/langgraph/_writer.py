@@ -33,7 +33,7 @@ class DumpedWrite(NamedTuple):
 
 
 class Writer:
-    """Serializes when a method is called, not when its plan runs: the graph continues meanwhile."""
+    """Builds write plans. Serializes values at once, since the graph keeps running meanwhile."""
 
     def __init__(self, serde: SerializerProtocol, cache: Cache, config: RunnableConfig) -> None:
         self._serde = serde
@@ -64,7 +64,7 @@ class Writer:
             try:
                 yield from self._write_checkpoint(*parts, may_continue=True)
             except PreconditionFailed:
-                # A chain was deleted, or another branch of the thread has continued it.
+                # A chain of pieces was deleted or extended by another branch, so start new chains.
                 yield from self._write_checkpoint(*parts, may_continue=False)
             return Place(self._keys, self._place.ns, checkpoint_id).config()
 
@@ -84,7 +84,7 @@ class Writer:
         ordinary = [dump for dump in dumps if dump.position >= 0]
         special = {dump.channel: [dump] for dump in dumps if dump.position < 0}
         if self._attempt is not None and ERROR in special and not ordinary:
-            # The next attempt sends the answer again, so storing it would make it count twice.
+            # Drop the interrupt's answer: the next attempt resends it, so it would count twice.
             special.pop(RESUME, None)
 
         first = [Write(keys.entry, {"thread_id": keys.thread_id}, must_be_new=True, or_skip=True)]
@@ -146,7 +146,7 @@ class Writer:
             self._cache.ends.set(prefix, end)
 
     def _write(self, first: list[Write], last: list[Write]) -> Plan[None]:
-        """Commits the writes, as the thread's user if the config (e.g. a snapshot's) has none."""
+        """Commits the writes. If the config has no user (as in a snapshot), uses the thread's."""
         if not last:
             return
         entry = self._keys.entry
