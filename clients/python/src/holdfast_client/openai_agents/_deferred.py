@@ -15,7 +15,7 @@ from ._log import Log
 
 class Addition(NamedTuple):
     items: list[bytes]
-    """Stored as JSON bytes, so that no caller can change them."""
+    """The added items, encoded as JSON so that no caller can modify them."""
     effects: list[int]
 
 
@@ -31,14 +31,14 @@ class Cut(NamedTuple):
 class Changes:
     additions: list[Addition] = field(default_factory=list)
     cut: Cut | None = None
-    # A `def` handler may run one loop after another, and a lock belongs to one loop.
+    # One lock per event loop, because a `def` handler may run several loops in sequence.
     locks: defaultdict[asyncio.AbstractEventLoop, asyncio.Lock] = field(
         default_factory=lambda: defaultdict(asyncio.Lock)
     )
 
 
-# All sessions of one attempt share its changes. A value must not refer to the task, or the weak key
-# would never be collected.
+# Uncommitted changes, keyed by `task.effects`, so all sessions of one attempt share them. A value
+# must not refer to the task, or its weak key would never be collected.
 _changes: WeakKeyDictionary[Operations, Changes] = WeakKeyDictionary()
 
 
@@ -91,7 +91,7 @@ class Deferred:
             self._changes.additions.append(Addition(items, effects))
 
     def _take_back(self) -> list[bytes]:
-        """Removes the newest addition, and returns its items."""
+        """Undoes the latest uncommitted add: discards its effects, and returns its items."""
         for effect in self._changes.additions[-1].effects:
             self._task.discard_effect(effect)
         return self._changes.additions.pop().items

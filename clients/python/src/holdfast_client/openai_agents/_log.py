@@ -46,7 +46,7 @@ class Log:
     async def read_events(
         self, limit: float, before_seq: int | None = None
     ) -> tuple[list[Event], int]:
-        """Returns the last `limit` items before `before_seq`, oldest first, and `last_seq`."""
+        """Returns up to `limit` newest items before `before_seq`, and the session's last seq."""
         events: list[Event] = []
         last_seq = None
         rows = int(min(limit, MOST_ROWS))
@@ -68,7 +68,8 @@ class Log:
             if page.next_cursor is None:
                 break
             before_seq = page.items[-1].seq
-            rows = min(2 * rows, MOST_ROWS)  # Events of other types may lie between the items.
+            rows = min(2 * rows, MOST_ROWS)  # Read more: other event types may be mixed in.
+        # The pages were read newest first. Return the items oldest first.
         return events[: None if limit == math.inf else int(limit)][::-1], last_seq or 0
 
     def add_in(self, tx: Operations, items: Sequence[Any]) -> list[int]:
@@ -84,5 +85,5 @@ class Log:
         return tx.sessions.rewind(self._id, 0, or_skip=True)
 
     def cut_in(self, tx: Operations, seq: int, last_seq: int) -> int:
-        """Removes this event and those after it, provided that the log still ends at `last_seq`."""
+        """Removes the events from `seq` on, provided that the log still ends at `last_seq`."""
         return tx.sessions.rewind(self._id, seq - 1, expected_seq=last_seq)

@@ -72,7 +72,8 @@ class HoldfastSession:
             raise InvalidArgument("task.session_id", "is None: create the task with a session_id")
         fields = _fields_of(task.user_id if user_id is None else user_id, ttl_ms)
         session = cls(task.client, task.session_id, session_settings=session_settings)
-        session.session_id = task.session_id  # The id has already passed through safe_id().
+        # Use the id as it is: safe_id() could escape it twice.
+        session.session_id = task.session_id
         session._history = Deferred(task, Log(task.client.as_async(), task.session_id, fields))
         return session
 
