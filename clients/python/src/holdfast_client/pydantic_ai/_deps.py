@@ -1,4 +1,4 @@
-"""Detects changes to the plain data in a run's `deps`, which may be shared and hold secrets."""
+"""Detects changes to a run's `deps`. They are never stored: they may be shared or hold secrets."""
 
 from collections import deque
 from collections.abc import Collection
@@ -32,10 +32,11 @@ def _attributes(value: Any) -> dict[str, Any]:
 
 
 def _members(value: Any, is_root: bool) -> Collection[Any] | None:
-    """The members of plain data. None for objects like pools or locks, which other tasks alter."""
+    """Returns the members of plain data. None for objects like pools, which other tasks alter."""
     if isinstance(value, dict | list | tuple | deque | set | frozenset):
         return value
-    if isinstance(value, (*_PLAIN, type, AbstractAgent, Model)):  # Agents are dataclasses too.
+    # Exclude agents and models explicitly, because they are dataclasses too.
+    if isinstance(value, (*_PLAIN, type, AbstractAgent, Model)):
         return None
     is_data = is_root or is_dataclass(value) or isinstance(value, BaseModel)
     return _attributes(value) if is_data else None
@@ -56,8 +57,9 @@ def _is_same(old: Any, new: Any) -> bool:
     return old is new or (isinstance(old, _PLAIN) and type(old) is type(new) and old == new)
 
 
+# Errors are expected here: another thread may resize a dict while it is being read.
 class Snapshot:
-    """A copy of `deps` for comparison. Errors count as no change: a thread may resize a dict."""
+    """A copy of `deps`, to detect changes. An error counts as no change."""
 
     def __init__(self, deps: Any) -> None:
         self._deps = deps

@@ -31,8 +31,9 @@ Policy = Mapping[str, Any]
 
 MODEL_OPERATIONS = (engine.ModelRequestId, engine.ModelCompactMessagesId, engine.ModelCountTokensId)
 LATE_TOOLSET = "$late"
+# Tool outcomes that discard the step's effects. `call_deferred` is not among them, because its
+# effects start the deferred work.
 REFUSALS = {"approval_required", "model_retry", "validation_error", "tool_failed", "run_cancelled"}
-"""These tool outcomes discard effects. `call_deferred` keeps them, because they start its work."""
 
 
 @dataclass
@@ -69,7 +70,8 @@ def durable(
         yield
     except Exception as error:
         if engine.is_non_retryable(error) and not isinstance(error, Fail):
-            raise as_failure(error) from error  # Another attempt would replay the same responses.
+            # Fail without a retry: another attempt would replay the same responses.
+            raise as_failure(error) from error
         raise
     finally:
         _scope.reset(token)
@@ -111,8 +113,8 @@ class _Backend(engine.JournalCallableOperationBackend[Policy]):
         if isinstance(operation_id, engine.ModelRequestId):
             kind, label = "model", ""
         elif isinstance(operation_id, engine.ToolsetCallToolId):
-            # Late toolsets use the kind `call`, because a worker of release 0.5.0 would fail on a
-            # `tool` record that it does not replay.
+            # Calls from _InSteps use the kind `call` instead of `tool`. A worker of release 0.5.0
+            # does not replay them, and would fail on a leftover `tool` record.
             kind, label = "call" if operation_id.toolset_id == LATE_TOOLSET else "tool", ""
         contexts = [each for each in cache_key if isinstance(each, ai.RunContext)]
         journal, steps = scope.journal(self._owner.name), steps_of(scope.task._run)
@@ -149,12 +151,13 @@ class _Backend(engine.JournalCallableOperationBackend[Policy]):
 async def _call_in_time(
     body: Callable[[], Awaitable[object]], model_name: str, settings: ai.ModelSettings
 ) -> object:
-    """Applies `request_timeout` inside the step, because nothing around a step can interrupt it.
+    """Applies `request_timeout` inside the step, because a step cannot be cancelled from outside.
 
-    AnyIO's current deadline would not do: it may be the application's, or have been cancelled.
+    AnyIO's current deadline is not used: it may be the application's, or belong to a cancelled
+    scope.
     """
     limit_s = settings.get("request_timeout")
-    # A FallbackModel runs inside the step, and applies the limit to each of its models.
+    # Skip the limit for a FallbackModel, which applies it to each of its models itself.
     if limit_s is None or model_name.startswith("fallback:"):
         return await body()
     with anyio.move_on_after(limit_s):
@@ -205,7 +208,7 @@ class _LateLeaf(ai.WrapperToolset[Any]):
 
 @dataclass
 class _InSteps(ai.WrapperToolset[Any]):
-    """Runs tools as steps for toolsets that the engine misses: added late, or of a custom class."""
+    """Runs tools as steps if Pydantic AI does not: in custom toolsets, or those added mid-run."""
 
     owner: "HoldfastDurability"
 
@@ -218,13 +221,13 @@ class _InSteps(ai.WrapperToolset[Any]):
     ) -> Any:
         owner, toolset = self.owner, self.wrapped
         if owner.records(tool.tool_def, ctx.tool_call_id):
-            # Built for each call, because a run can replace its toolsets at each turn.
+            # Wrap the toolset again for each call, because an agent run can replace its toolsets.
             toolset = owner._build_function_toolset(cast(Any, _LateLeaf(toolset)))
         return await toolset.call_tool(name, tool_args, ctx, tool)
 
 
 class HoldfastDurability(engine.BaseDurabilityCapability[Any]):
-    """Runs an agent's calls as steps. `model_step` and `tool_step` are their retry options."""
+    """Runs model and tool calls as steps. `model_step` and `tool_step` set their retry options."""
 
     engine_spec = engine.DurabilityEngineSpec(
         engine_name="Holdfast",
@@ -263,7 +266,7 @@ class HoldfastDurability(engine.BaseDurabilityCapability[Any]):
             return await super().wrap_run(ctx, handler=handler)
 
     def records(self, tool: ai.ToolDefinition, call_id: str | None) -> bool:
-        """Whether this call is meant to be a step."""
+        """Whether this tool call should run as a step."""
         return (
             self.in_durable_context
             and tool.durable is not False
@@ -272,10 +275,10 @@ class HoldfastDurability(engine.BaseDurabilityCapability[Any]):
 
     def get_wrapper_toolset(self, toolset: ai.AbstractToolset[Any]) -> ai.AbstractToolset[Any]:
         toolset = super().get_wrapper_toolset(toolset) or toolset
-        # _build_function_toolset is private and may disappear. wrap_tool_execute() then warns.
+        # If Pydantic AI removes this private method, skip wrapping; wrap_tool_execute() then warns.
         if not (self.in_durable_context and hasattr(self, "_build_function_toolset")):
             return toolset
-        # This skips the toolsets that the engine has already wrapped.
+        # visit_and_replace() skips toolsets that Pydantic AI has already made durable.
         return toolset.visit_and_replace(lambda leaf: _InSteps(leaf, self))
 
     async def wrap_tool_execute(
@@ -298,7 +301,8 @@ class HoldfastDurability(engine.BaseDurabilityCapability[Any]):
         _steps_of_tool.get([]).extend(steps)
         if self.in_durable_context:
             _usage.note_tool_call(ctx)
-        # A replay must rerun Pydantic AI's own tools, such as the one that loads a capability.
+        # Do not warn about Pydantic AI's own tools, such as the one that loads a capability. They
+        # have no step, because a replay must rerun them.
         is_own = tool_def.tool_kind is not None
         is_expected = is_own or steps or not self.records(tool_def, call.tool_call_id)
         if not is_expected and tool_def.name not in self._reported_tools:
@@ -334,5 +338,5 @@ class HoldfastDurability(engine.BaseDurabilityCapability[Any]):
         if self.writes_draft and self.in_durable_context:
             scope = _scope.get()
             if not scope.journal(self.name).has_called_model:
-                scope.write(response.text)  # A replayed call streams nothing.
+                scope.write(response.text)  # A replayed call streams nothing, so add its text here.
         return response

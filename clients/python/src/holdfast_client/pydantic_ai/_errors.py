@@ -11,7 +11,7 @@ from .._causes import explained
 
 
 def as_failure(error: Exception) -> Fail:
-    """Wraps `error` in a Fail with its retry policy, named after its nearest Pydantic AI class."""
+    """Wraps `error` in a Fail that has its retry policy and its Pydantic AI class name."""
     names = [each.__name__ for each in type(error).__mro__]
     name = next((each for each in names if hasattr(exceptions, each)), names[0])
     delay_s = model_error_retry_after(error, maximum=LONGEST_BACKOFF_MS / 1000)
@@ -23,9 +23,10 @@ def as_failure(error: Exception) -> Fail:
 
 
 def restored(failure: StepFailed) -> StepFailed:
-    """Rebuilds the failure as an instance of its Pydantic AI class too, so that fallbacks match."""
+    """Makes the failure also an instance of its Pydantic AI class, so model fallbacks catch it."""
     known = getattr(exceptions, failure.type, None)
-    if known is exceptions.FallbackExceptionGroup:  # The group's members are not stored.
+    # The group's members are not stored, so create one that has the group's message.
+    if known is exceptions.FallbackExceptionGroup:
         members = [ModelAPIError("", failure.message)]
         group: StepFailed = known.__new__(
             type(failure.type, (StepFailed, known), {}), failure.message, members

@@ -1,4 +1,4 @@
-"""Names an agent's steps in one run of a task, and detects a replay that takes another path."""
+"""Names an agent's steps, and detects a replay whose calls differ from the stored ones."""
 
 import asyncio
 import hashlib
@@ -31,7 +31,8 @@ def fingerprint_of(messages: Sequence[ModelMessage]) -> str:
 
 
 def _short(text: str, most: int) -> str:
-    """Hashes long or non-ASCII text, such as a model's call id, to fit a 128-byte step name."""
+    """Returns `text`, or its hash if it is longer than `most` or not printable ASCII."""
+    # Step names are limited to 128 bytes, and a model can generate arbitrary call ids.
     is_plain = re.fullmatch(rf"[ -~]{{1,{most}}}", text)
     return text if is_plain else hashlib.sha256(text.encode(errors="replace")).hexdigest()[:32]
 
@@ -42,17 +43,18 @@ class Journal:
         self._task_id = task_id
         self.has_called_model = False
         """Whether the latest model call was executed, and not replayed."""
+        # True if the stored steps are from release 0.5.0. It did not record all calls, so a call
+        # without a record may already have executed.
         self.is_old = False
-        """True if release 0.5.0 ran this agent, so a call without a record may have executed."""
         self._is_running = False
-        self._turn = 0  # The number of model calls.
+        self._turn = 0  # The number of model calls so far. Step names include it.
         self._counts = Counter[str]()
         self._used: set[str] = set()
         self._history = History()
-        # Stored step names, by kind and turn.
+        # The names of stored steps, by kind ("model" or "tool") and model call number.
         self._stored: dict[tuple[str, int], set[str]] | None = None
-        # Steps that were replayed for a different prompt, by the fingerprint of their original
-        # prompt.
+        # Steps whose stored answer was replayed for a different prompt, keyed by the fingerprint of
+        # the prompt for which it was stored.
         self._displaced: dict[str, str] = {}
 
     @asynccontextmanager
@@ -73,7 +75,7 @@ class Journal:
             await asyncio.wait([asyncio.wrap_future(loading)])
         if self._stored is not None:
             return
-        # If the history is missing, the run has ended, and the next step raises RunEnded.
+        # If loading failed, use an empty history. The next step then raises RunEnded.
         self._history, self._stored = steps.history or History(), {}
         for name in self._history.positions:
             if found := re.match(rf"{re.escape(self._prefix)}/(model|tool|call)/(\d+)", name):
@@ -91,14 +93,14 @@ class Journal:
         return (outcome := self._history.outcomes.get(name)) and outcome.result
 
     def is_recorded(self, kind: str, label: str) -> bool:
-        """Whether to run the call as a step. Release 0.5.0 did not record calls of this kind."""
+        """Whether to run the call as a step. If `is_old`, only calls with a record are steps."""
         return not self.is_old or self.has(self._first_name_of(kind, label))
 
     def _first_name_of(self, kind: str, label: str) -> str:
         return f"{self._prefix}/{kind}/{self._turn}" + (label and f"/{_short(label, 60)}")
 
     def name_of(self, kind: str, label: str) -> str:
-        """Names the next step. Omits model and tool names, so a deployment can change them."""
+        """Returns the next step's name. It omits model and tool names, so that they may change."""
         if kind == "model":
             self._turn, self.has_called_model = self._turn + 1, False
         name = self._first_name_of(kind, label)
@@ -110,7 +112,8 @@ class Journal:
     def check_question(self, steps: Steps, name: str, asked: str) -> None:
         """Warns if the prompt differs from the stored one, as it may with a timestamp or new code.
 
-        Fails the task only on a proven mix-up: this prompt's stored answer went to another prompt.
+        Fails the task only if the answer that was stored for this prompt has already been replayed
+        for a different prompt.
         """
         stored = (self.peek(name) or {}).get(QUESTION)
         if stored == asked or (stored is None and self.has(name)):
@@ -128,7 +131,7 @@ class Journal:
             self._displaced[stored] = name
 
     def check_tools(self, steps: Steps, kind: str, name: str) -> None:
-        """Fails the task if a changed tool would repeat a call, or execute a rejected one."""
+        """Fails the task if the replay skips a stored tool call, or runs one rejected earlier."""
         stored = self._stored or {}
         remedy = "its tool or approval has changed. Deploy the earlier code, and retry the task"
         if kind == "model":

@@ -11,11 +11,11 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 from pydantic import BaseModel
 
 Notes = dict[str, Any]
-"""By path: the names of a model's unset fields, or the key of a time's `ZoneInfo`."""
+"""Maps a path in an output to a Pydantic model's unset fields, or to a datetime's zone name."""
 
 
 def _members(value: Any, path: str) -> dict[str, tuple[Any, Any]]:
-    """Returns the (key, member) pairs of `value`, by a path that is the same in every process."""
+    """Maps each member's path to (key, member). The paths are the same in every process."""
     members: dict[Any, Any] = {}
     if isinstance(value, BaseModel):
         members = {name: vars(value).get(name) for name in type(value).model_fields}
@@ -52,12 +52,12 @@ def _with_member(value: Any, key: Any, member: Any) -> Any:
     elif isinstance(value, BaseModel) and value.model_extra and key in value.model_extra:
         value.model_extra[key] = member
     else:
-        object.__setattr__(value, key, member)  # The object may be frozen.
+        object.__setattr__(value, key, member)  # Bypasses the check of a frozen class.
     return value
 
 
 def _in_zone(value: datetime, key: str) -> datetime | None:
-    """Converts to zone `key`. None if it is unknown here, or would change the time of day."""
+    """Converts `value` to zone `key`. None if the zone is unknown or has another UTC offset."""
     try:
         local = value.astimezone(ZoneInfo(key))
     except (ZoneInfoNotFoundError, ValueError, OverflowError, OSError):
@@ -66,7 +66,8 @@ def _in_zone(value: datetime, key: str) -> datetime | None:
 
 
 def restore(value: Any, notes: Notes, losses: list[str], path: str = "") -> Any:
-    """Applies the notes that still fit their classes, in place where that is possible."""
+    """Returns `value` with its unset fields and zones restored, in place where possible."""
+    # A note is ignored if the value at its path now has another type.
     note = notes.get(path)
     if isinstance(value, datetime) and isinstance(note, str):
         if (local := _in_zone(value, note)) is not None:
@@ -81,7 +82,7 @@ def restore(value: Any, notes: Notes, losses: list[str], path: str = "") -> Any:
 
 
 def losses_of(original: Any, copy: Any, path: str = "") -> Iterator[str]:
-    """Yields the differences between `original` and a copy that compares equal to it."""
+    """Yields the details that `copy` has lost, although it compares equal to `original`."""
     where = f"at {path or '/'}"
     if type(original) is not type(copy) and isinstance(original, type(copy)):
         yield f"the class {type(original).__name__} {where}"
@@ -100,4 +101,4 @@ def losses_of(original: Any, copy: Any, path: str = "") -> Iterator[str]:
         if inner in copies and member == copies[inner][1]:
             yield from losses_of(member, copies[inner][1], inner)
         else:
-            yield f"the value at {inner}"  # The class's `==` ignores this member.
+            yield f"the value at {inner}"  # It differs, but the parent's `==` ignores it.

@@ -1,6 +1,6 @@
-"""Records what output functions and output validators have returned.
+"""Stores the results of Pydantic AI's output functions and output validators, for replays.
 
-They run outside a step, because they may use steps and durable agents themselves.
+These functions run outside a step, because they may use steps and durable agents themselves.
 """
 
 import json
@@ -25,7 +25,7 @@ from ._deps import Snapshot
 from ._journal import Journal
 from ._notes import losses_of, notes_of, restore
 
-# The limits of a request, minus what the transaction around a record needs.
+# A record's size and nesting limits: those of a request, minus the enclosing transaction's share.
 MOST_BYTES = (4 << 20) - 4096
 DEEPEST = 58
 
@@ -68,7 +68,8 @@ def _unpack(record: Record) -> Any:
             return {_unpack(key): _unpack(each) for key, each in pairs}
         case {"class": name}:
             module, _, path = name.partition(":")
-            kind: Any = sys.modules[module]  # A record must not make this process import anything.
+            # Only loaded modules: stored data must not cause an import.
+            kind: Any = sys.modules[module]
             for member in path.split("."):
                 kind = vars(kind)[member]
             return TypeAdapter(kind).validate_json(encode(record["value"]))
@@ -80,9 +81,9 @@ def _fits(record: Record) -> bool:
 
 
 def _may_call_function(context: OutputContext) -> bool:
-    """Whether an output function may run. `has_function` is False for the action of `Choices`."""
+    """Whether the output type can run a function. `has_function` misses a `Choices` action."""
     is_choice = getattr(context.output_type, "__module__", "") == "pydantic_ai.output"
-    # StructuredDict() makes its classes in the same module.
+    # StructuredDict() classes come from that module too. Exclude them by their `keys` method.
     return context.has_function or (is_choice and not hasattr(context.output_type, "keys"))
 
 
@@ -116,7 +117,7 @@ class Output:
             else:
                 value = self._restored(value, record)
         if record is None:
-            return await self._execute()  # Only the functions run again; the step is replayed.
+            return await self._execute()  # Rerun the functions. The step keeps its stored record.
         if runs_again := record.get("again") and not self._has_function:
             await self._validate_again("retry" in record, value)
         await self.task.step(self._name, lambda _: record)
@@ -136,8 +137,8 @@ class Output:
         record, deps = None, Snapshot(self.ctx.deps)
         with watching() as watch, _usage.measuring_output(self.ctx) as usage:
             value, refusal = await self._verdict()
-        # A None record means "run again". Code that used the task replays its own steps, and must
-        # add its effects again.
+        # If the functions used steps or task.effects, store None, which makes a replay run them
+        # again. Their steps are then replayed, and their effects are added again.
         if not watch.has_used_task:
             try:
                 record = ({"retry": str(refusal)} if refusal else self._record_of(value)) | usage
@@ -153,11 +154,11 @@ class Output:
         return value
 
     async def _validate_again(self, was_refused: bool, stored: Any) -> None:
-        """Reruns the validators only for their changes to `deps`.
+        """Reruns the validators, only to repeat their changes to `deps`.
 
-        The stored output still counts, because a user may have approved it.
+        The replay still returns the stored output, because a user may have approved it.
         """
-        # Keeps this usage from being charged to a parallel output.
+        # Measure and discard the usage, so that it is not charged to a parallel output function.
         with _usage.measuring_output(self.ctx):
             value, refusal = await self._verdict()
         if (refusal is not None) != was_refused or value != stored:
@@ -167,7 +168,7 @@ class Output:
             )
 
     def _record_of(self, value: Any) -> Record:
-        """Raises an exception unless a replay would get an equal value."""
+        """Encodes `value` as a record. Raises unless a replay would decode it to an equal value."""
         record = _pack(value)
         check.json(record, "value")
         if not _fits(record):
@@ -185,7 +186,8 @@ class Output:
     def _restored(self, value: Any, record: Record) -> Any:
         with self._reporting_losses() as losses:
             notes = record.get("notes")
-            # Release 0.6.0 stored no notes. Most validators return what the model has sent.
+            # Release 0.6.0 stored no notes. If the validators returned the model's output
+            # unchanged, take its unset fields and time zones from that output.
             if notes is None and not self._has_function and self.parsed == value:
                 notes = notes_of(self.parsed)
             if notes:
@@ -194,7 +196,8 @@ class Output:
 
     @contextmanager
     def _reporting_losses(self) -> Iterator[list[str]]:
-        """Only warns about errors in the notes: rerunning a function might repeat a payment."""
+        """Logs the details that a replay loses. An exception in the block is only logged too."""
+        # Raising would make the functions run again, which might repeat a payment.
         losses: list[str] = []
         try:
             yield losses

@@ -29,9 +29,10 @@ class _Details(dict[str, int]):
 
 
 class _View(RunUsage):
-    """Shares the members of the run's usage, and sums the changes that are made through it.
+    """A proxy for the run's usage, which also sums the changes made through it in `added`.
 
-    Limits therefore apply to the whole run, and parallel tools do not count each other's usage.
+    Usage limits therefore apply to the whole run, and parallel tools do not count each other's
+    usage.
     """
 
     __slots__ = ("_added", "_shared")
@@ -69,14 +70,15 @@ class _View(RunUsage):
 
 @dataclass
 class _Outputs:
-    """The running output functions that share one RunUsage."""
+    """Tracks the output functions that are currently running with the same RunUsage."""
 
     explained: RunUsage
-    """The shared usage, minus what these functions have added."""
+    """The usage that is accounted for. The next function to finish is charged the rest."""
     count: int = 0
 
 
-_outputs: dict[int, _Outputs] = {}  # By the id of the usage's __dict__, which its views share.
+# Keyed by id(vars(usage)), which is the same for a RunUsage and all its _View proxies.
+_outputs: dict[int, _Outputs] = {}
 
 
 def _explain(shared: RunUsage, change: RunUsage) -> None:
@@ -92,7 +94,7 @@ def _members_for(added: RunUsage) -> dict[str, Any]:
 
 @contextmanager
 def measuring(ctx: RunContext[Any]) -> Iterator[dict[str, Any]]:
-    """Measures one tool call's usage. After the block, the dict has the fields for its record."""
+    """Measures one tool call's usage. After the block, the yielded dict has the fields to store."""
     shared, added, members = ctx.usage, RunUsage(), dict[str, Any]()
     ctx.usage = _View(shared, added)
     try:
@@ -106,7 +108,8 @@ def measuring(ctx: RunContext[Any]) -> Iterator[dict[str, Any]]:
 def measuring_output(ctx: RunContext[Any]) -> Iterator[dict[str, Any]]:
     """Measures an output function's usage.
 
-    The function gets a different `ctx`, so it is charged all usage that no parallel tool has added.
+    The function gets a different `ctx`, so a _View cannot intercept its changes. Instead, it is
+    charged all usage added meanwhile, except that of parallel tools.
     """
     shared, members = ctx.usage, dict[str, Any]()
     outputs = _outputs.setdefault(id(vars(shared)), _Outputs(copy.deepcopy(shared)))
@@ -123,7 +126,8 @@ def measuring_output(ctx: RunContext[Any]) -> Iterator[dict[str, Any]]:
 
 
 def note_tool_call(ctx: RunContext[Any]) -> None:
-    """Accounts for a successful tool call, which Pydantic AI counts itself, even in a replay."""
+    """Keeps the count of a successful tool call from being charged to an output function."""
+    # Pydantic AI counts the call itself, even in a replay, so no record may include it.
     _explain(ctx.usage, RunUsage(tool_calls=1))
 
 
