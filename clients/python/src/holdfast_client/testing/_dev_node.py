@@ -1,4 +1,4 @@
-"""The node that all tests of a process share. It stops even if the process is killed."""
+"""Runs one holdfastd for all tests of a process. It exits even if that process is killed."""
 
 import atexit
 import subprocess
@@ -43,7 +43,7 @@ class DevNode:
                     stdout=subprocess.PIPE,
                     stderr=log,
                     text=True,
-                    # Lets the node clean up if the test runner's process group is killed.
+                    # The node then survives a kill of the runner's process group, and can clean up.
                     start_new_session=True,
                 )
             except OSError as error:
