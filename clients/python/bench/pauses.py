@@ -91,7 +91,7 @@ async def main() -> None:
         await progress_after(monotonic(), activities)
         pauses = (max(end - start for start, end in pairwise(times)) for times in activities)
         print(*(round(1000 * pause) for pause in pauses), flush=True)
-        os._exit(0)  # Closing the worker would wait for answer(), which never returns.
+        os._exit(0)  # Skip cleanup: closing the worker would wait for answer(), which never ends.
 
 
 if __name__ == "__main__":

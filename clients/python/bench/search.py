@@ -22,7 +22,7 @@ from holdfast_client import Holdfast
 from holdfast_client.langgraph import HoldfastStore
 
 DIMENSIONS = 1536
-TOPICS = 32  # Real embeddings vary in far fewer directions than they have dimensions.
+TOPICS = 32  # The vectors' rank before noise. Real embeddings also vary in few directions.
 QUERIES = 20
 KINDS = 10  # A filtered search selects one of these kinds.
 BATCH = 200
@@ -44,7 +44,7 @@ def cpu_ms(pids: Sequence[int]) -> float:
     """The CPU time of these processes and their children, including those that have exited."""
     total = 0.0
     for pid in pids:
-        # An exited child's CPU time is counted in its parent's.
+        # Ignore a process that exits meanwhile: its parent's counters then include its CPU time.
         with suppress(FileNotFoundError, ProcessLookupError):
             stat = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
             total += 10 * (int(stat[13]) + int(stat[14]))
@@ -66,7 +66,7 @@ def fill(store: BaseStore, users: dict[str, range]) -> None:
 
 
 def fill_postgres(store: PostgresStore, users: dict[str, range]) -> None:
-    """Fills the store, and builds `setup()`'s index afterwards, which is much faster."""
+    """Fills the store. Drops the vector index and rebuilds it afterwards, which is much faster."""
     connection: Any = store.conn
     store.setup()
     [index] = connection.execute("SELECT * FROM pg_indexes WHERE indexdef LIKE '%USING hnsw%'")

@@ -100,7 +100,7 @@ def main(address: str, pid: str, program: str, rounds: str, items: str, seconds:
     sizes = {"small/": n // 10, "large/": n, "huge/": 10 * n, "plain/": n // 10}
     for prefix, count in sizes.items():
         fill(hf, prefix, count, prefix != "plain/")
-    time.sleep(10)  # A node writes its state file up to 8 s after a change.
+    time.sleep(10)  # Wait for the node's flush, which comes up to 8 s after a change.
     connection, figures = HTTPConnection(address), defaultdict(list)
 
     def note_cpu(row: str, work: Callable[[HTTPConnection, str], None], prefix: str) -> None:
