@@ -2,7 +2,8 @@
 # How tools/dev and tools/run-tests configure their builds. Sourced, not run.
 # shellcheck disable=SC2034,SC2154 # Those scripts set $top, and use the other variables.
 
-# "tools/dev build" and "test" share this directory, so that Holdfast is compiled once. Both lock it to build.
+# "tools/dev build" and "test" share this directory, so that Holdfast is compiled once. Both lock it to build. Full runs
+# (--full without PARTS) and coverage runs use their own directories.
 shared_build=$top/build
 # "tools/dev build" and plain "tools/dev test" build without -Werror, because a newer compiler may add warnings. They
 # append the compiler's output to this file, which discard_unchecked_objects searches for warnings.

@@ -3,7 +3,7 @@
 //
 // usage: tools/check-links.mjs [SOURCE_DIR]
 //
-// - A link or image in a Markdown file must lead to a file, and its anchor to a heading or an <a id>.
+// - A local link or image in a Markdown file must lead to a file, and its anchor to a heading or an <a id>.
 // - So must a reference like "docs/api.md#limits" in any other file, such as a message or an alert.
 // - Each page in docs/ must be reachable from README.md.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';

@@ -13,8 +13,8 @@ pending= # While a run is recorded: a directory with a subdirectory per part, an
 records=
 declare -A file_of=() # For each part, the name of the file that records its passes.
 
-# Changes to these paths keep a pass valid that was recorded under a hash. They include Markdown: some tests read it, but
-# CI runs those tests on the release's own commit.
+# The patterns of the paths that the hashes omit. All hashes omit Markdown: some tests read it, but CI runs those tests
+# on the release's own commit.
 # docs/compatibility.md lists the releases to test, so it is never ignored.
 ignored_by_all='.*\.md$|tests/(manual|deploy|interop)/|tools/release$|tools/compare/(modes|lib|report|turns)/'
 ignored_by_all+='|tools/compare/bench-(compare|recovery)$|tests/unit/tools/(test_bench_all$|bench_outputs/)'

@@ -38,7 +38,7 @@ fail_because() {
 
 # count_skips PART NAME OUTPUT [1]: count the skipped tests in OUTPUT; 1 means that the whole program was skipped. If
 # ALLOWED_SKIPS is set, skips are failures, except that a line "NAME NUMBER REASON" in that file allows a program to
-# skip up to NUMBER of its tests.
+# skip up to NUMBER of its tests. Skipping the whole program is then a failure in any case.
 count_skips() {
     local n n_lines allowed
     n=$(tests_that 'SKIPPED ' "$3")
