@@ -50,8 +50,8 @@ static int events;
 static struct buffer inputs[MOST_DESCRIPTORS];
 static struct buffer waiting;      /* Descriptors of the clients with unacknowledged writes. */
 static struct buffer gathered;     /* Writes not yet forwarded or proposed. */
-static uint32_t n_gathered[NODES]; /* Number of writes in "gathered", per receiving node. */
-static uint32_t n_proposed[NODES]; /* Number of writes in the last entry, per receiving node. */
+static uint32_t n_gathered[NODES]; /* Number of writes in "gathered", per node of origin. */
+static uint32_t n_proposed[NODES]; /* Number of writes in the last entry, per node of origin. */
 static uint32_t last_index;
 static unsigned n_copies = MAJORITY; /* Nodes that have stored the last entry. */
 static int log_fd;
