@@ -127,8 +127,8 @@ pgbench_turns() {
     postgres_program pgbench -h 127.0.0.1 -p "$postgres_port" -U bench -n -M prepared "$@" postgres >>"$work/pgbench.log" 2>&1
 }
 
-# Save the pids of the primary's processes in $work/processes. Fails if pgbench has not sent a statement yet, because it
-# may then still be connecting.
+# Save the pids of the primary's child processes, except autovacuum workers and psql's backend, in $work/processes.
+# Fails if pgbench has not sent a statement yet, because it may then still be connecting.
 postgres_processes() {
     ask_postgres "SELECT pid FROM pg_stat_activity WHERE application_name <> 'psql' AND backend_type <> 'autovacuum worker'
         AND EXISTS (SELECT FROM pg_stat_activity WHERE application_name = 'pgbench' AND query <> '')" | grep . >"$work/processes"
@@ -221,8 +221,8 @@ measure_row() {
     say "${row_titles[row]}, $((8 * row_sessions[row])) events: $(tail -n 1 "$work/row$row.figures")"
 }
 
-# Print column $1 of $row with $2 decimals and the unit $3. Add its ratio to the first row, unless the first row has a
-# zero or negative value in this column.
+# Print column $1 of $row with $2 decimals and the unit $3. In the rows after the first, also print the ratio to the
+# first row, unless that row has a zero or negative value in this column.
 turn_cell() {
     local own=$work/row$row.figures first=$work/row0.figures
     printf ' %s%s' "$(median_and_range "$own" "$1" "$2")" "${3:+ $3}"
