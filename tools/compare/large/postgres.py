@@ -1,4 +1,4 @@
-"""PostgreSQL's counterpart to holdfast.py: the same measurements, with the schema in ../turns."""
+"""PostgreSQL's counterpart to most measurements of holdfast.py, with the schema in ../turns."""
 
 import contextlib
 import shutil
