@@ -59,8 +59,8 @@ static bool is_current(const struct execution *execution, const struct task_oper
         return true;
     }
     if (row->steps > 0 && task_has_started(row)) {
-        /* A started task with steps accepts requests only from the worker that holds it. A
-         * request from another client would skip the remaining steps. */
+        /* Only the holder of a started task with steps may complete, fail or release it, or report
+         * progress. If another client ended the task, the remaining steps would be skipped. */
         return action_is_by_holder(execution, given, row, result);
     }
     return epoch_is_current(row, given->epoch, execution->numbers_above, result);

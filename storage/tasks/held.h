@@ -1,8 +1,8 @@
 /* The "held list" of an instance: the ids of the tasks that it runs. Each registration of an
- * instance has one such record, which every poll reads.
+ * instance has at most one such record, which every poll reads.
  *
  * The memtable keeps every version of a record until the next flush. To save memory, a command
- * modifies a working copy of the list and writes it once. Only the apply thread writes. */
+ * batches its changes in a working copy of the list. Only the apply thread writes. */
 #ifndef HOLDFAST_STORAGE_TASKS_HELD_H
 #define HOLDFAST_STORAGE_TASKS_HELD_H
 

@@ -101,7 +101,7 @@ static enum status save(struct execution *execution, uint64_t agent, const struc
 }
 
 /* Have maintenance requeue the tasks held by the instance that registered with @epoch. If @counts
- * is true, the interrupted attempts count toward max_attempts. */
+ * is true, the interrupted attempts count toward max_attempts, unless life_is_frozen(). */
 static enum status free_held(struct execution *execution, uint64_t epoch, bool counts)
 {
     struct held_tasks held;

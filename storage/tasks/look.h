@@ -99,7 +99,8 @@ typedef bool (*due_schedule_cb)(void *data, uint64_t namespace_id, const struct 
  * by an import (schedule.h). */
 MUST_USE enum status look_planned_schedules(struct view *view, struct buffer *position,
                                             due_schedule_cb cb, void *data);
-/* Call @cb for each schedule whose next run time is @now_ms or earlier. */
+/* Call @cb for each schedule whose next run time is @now_ms or earlier, or is not computed yet.
+ * Omits paused and parked schedules. */
 MUST_USE enum status look_due_schedules(struct view *view, uint64_t now_ms, due_schedule_cb cb,
                                         void *data);
 

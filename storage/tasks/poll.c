@@ -79,8 +79,8 @@ static enum status complete_one(struct poll *poll, const struct task_operation *
 
 /* --- Held tasks --- */
 
-/* Set *@may if the instance can hold @row within LIMIT_HELD_TASKS. Count its stored list of tasks,
- * not those in the poll, because the poll may omit some that were assigned to it. */
+/* Set *@may to whether the instance can hold @row within LIMIT_HELD_TASKS. Count its held list
+ * (held.h), because the poll request may omit tasks that are already assigned to the instance. */
 static enum status may_hold(const struct poll *poll, const struct task_row *row, bool *may)
 {
     struct held_tasks held;

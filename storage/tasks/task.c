@@ -277,7 +277,7 @@ static enum status count_in_lane(struct txn *txn, const struct task_row *was,
     lane.active += new_part.active - old_part.active;
     lane.waiting += new_part.waiting - old_part.waiting;
     if (old_part.waiting > new_part.waiting && new_part.active > 0) {
-        /* Tasks leave the lane's queue in order, so the remaining ones have higher numbers. */
+        /* Waiting tasks become active in order, so the remaining ones have higher numbers. */
         lane.first_number = was->place_number + 1;
     }
     if (now != NULL && new_part.waiting > old_part.waiting) {
