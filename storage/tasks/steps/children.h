@@ -1,9 +1,9 @@
 /* Child tasks: a parent counts its unfinished children, and reads their rows when it wakes.
  *
- * Unlike blocked_by, this count never keeps the parent from running. A child is kept as long as
- * its parent exists. When a parent ends or is removed, one entry in the due queue makes
- * maintenance cancel its unfinished children in bounded steps. If the parent was removed,
- * maintenance also removes the children that were kept only for it.
+ * Unlike blocked_by, this count delays the parent only while it is suspended to wait for its
+ * children. A child does not expire while its parent exists. When a parent ends or is removed, one
+ * entry in the due queue makes maintenance cancel its unfinished children in bounded steps. If the
+ * parent was removed, maintenance also removes the children that were kept only for it.
  *
  * Only the apply thread. */
 #ifndef HOLDFAST_STORAGE_TASKS_STEPS_CHILDREN_H
