@@ -40,8 +40,8 @@ static bool has_revision_as_tag(const struct exchange_answer *answer)
     return n > 0 && (digits[n + 1] == '"' || digits[n + 1] == '-');
 }
 
-/* True if the body is a JSON object with one of the fields below. Every JSON response of a node
- * under /v1 has at least one of them. */
+/* True if the body is a JSON object with one of the fields below. Every successful JSON response of
+ * a node under /v1 has at least one of them, except an item's value. */
 static bool has_known_member(const struct exchange_answer *answer)
 {
     static const char *const members[] = {
