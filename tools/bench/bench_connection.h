@@ -80,7 +80,7 @@ struct bench_connection {
     uint64_t read_bytes; /* Bytes received since the last send or connect. */
 };
 
-/* Set the callbacks in @all before calling this. */
+/* Set the callbacks and with_bodies in @all before calling this. */
 void bench_connections_init(struct bench_connections *all);
 /* Load the trusted certificates if any of @endpoints uses https://. Returns STATUS_INVALID if
  * they cannot be loaded. */
@@ -112,7 +112,9 @@ void bench_connection_pause(struct bench_connection *connection);
  * response is stuck. */
 void bench_connection_describe(const struct bench_connection *connection, struct buffer *text);
 
-/* No callbacks run after this. Call bench_connection_free() after the loop has ended. */
+/* No callbacks run after this, with one exception: if on_answer() closes the connection, it is
+ * still called for further responses from the same read. Call bench_connection_free() after the
+ * loop has ended. */
 void bench_connection_close(struct bench_connection *connection);
 void bench_connection_free(struct bench_connection *connection);
 
