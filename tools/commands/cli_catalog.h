@@ -6,7 +6,7 @@
 
 void cli_append_version(struct buffer *out);
 
-/* The command arrays of all folders, in help order; see cli_command_at(). */
+/* All command tables and headings, in help order; see cli_command_at(). */
 extern const struct cli_command *const cli_catalog[];
 
 extern const struct cli_command cli_status_commands[];
