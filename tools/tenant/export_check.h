@@ -34,8 +34,8 @@ struct export_check {
     uint64_t log_bytes;
 };
 
-/* Parse @text into @line. Here and in the functions below, a STATUS_INVALID error names the line
- * and the field. */
+/* Parse @text into @line. Here and in the functions below, a STATUS_INVALID error names the
+ * offending line and field, if any. */
 MUST_USE enum status export_check_parse(struct export_parser *parser,
                                         const struct export_text *text, struct export_line *line,
                                         struct error *error);

@@ -24,7 +24,7 @@ struct export_file {
 /* Open file->name. Anything but a regular file, such as a pipe, is copied to a temporary file. */
 MUST_USE enum status export_file_open(struct export_file *file, struct error *error);
 
-/* Validate the whole file. A STATUS_INVALID error names the line and the field. */
+/* Validate the whole file. A STATUS_INVALID error names the offending line and field, if any. */
 MUST_USE enum status export_file_check(struct export_file *file, bool may_be_edited,
                                        struct error *error);
 

@@ -192,7 +192,8 @@ static void count_skipped(struct run *run)
     }
 }
 
-/* Throttle the import for the sake of other tenants: pause for as long as the last batch took. */
+/* Throttle the import for the sake of other tenants: unless --full-speed is given, pause for as
+ * long as the last batch took, up to LONGEST_REST_MS. */
 static void rest(struct run *run, uint64_t busy_ns)
 {
     if (!cli_given(run->importer->cli->options, CLI_FULL_SPEED)) {
