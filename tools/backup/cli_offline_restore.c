@@ -32,7 +32,7 @@ static bool take_address(struct cli *cli, enum cli_flag flag, const char *otherw
 
     if (address_parse(slice_of_string(given == NULL ? otherwise : given), ADDRESS_LISTEN, 0,
                       &address, &cli->error) != STATUS_OK) {
-        /* The caller returns the failure. */
+        /* The returned status is not needed, because this function returns false. */
         (void)error_prefix(&cli->error, "--%s", cli_flags[flag].name);
         return false;
     }
