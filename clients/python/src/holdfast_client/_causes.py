@@ -24,7 +24,7 @@ BY_ERRNO = {
     errno.EHOSTUNREACH: UNREACHABLE,
     errno.ENETUNREACH: UNREACHABLE,
 }
-# Classes are recognized by name, because this package depends on no HTTP library.
+# Classes are matched by name, so that HTTPX, Requests and the like need not be imported.
 BY_CLASS = {
     # The standard library and AnyIO.
     "ConnectionRefusedError": BY_ERRNO[errno.ECONNREFUSED],

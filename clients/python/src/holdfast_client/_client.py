@@ -80,7 +80,8 @@ class _Base:
     ) -> None:
         """Creates a client, without sending a request.
 
-        Options that are None are read from HOLDFAST_ENDPOINTS, _NAMESPACE, _TOKEN or _CA.
+        If None, `endpoints`, `namespace`, `token` and `ca` are read from the environment variables
+        HOLDFAST_ENDPOINTS, HOLDFAST_NAMESPACE, HOLDFAST_TOKEN and HOLDFAST_CA.
         """
         self._scope = Scope(
             Cluster(

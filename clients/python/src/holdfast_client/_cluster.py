@@ -53,7 +53,7 @@ class Cluster:
         self.around_request = around_request
         self.around_handler = around_handler
         self.current = pick(len(self.endpoints))
-        """The index of the endpoint at which calls begin."""
+        """The index of the endpoint at which calls begin, unless their Affinity names another."""
         self.response_times = ResponseTimes()
         self.revision = 0
         """The highest revision seen in any response."""

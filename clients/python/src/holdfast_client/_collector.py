@@ -142,7 +142,7 @@ class TaskOperations(_Group):
 
 
 class Operations:
-    """Collects a transaction's operations. Each method returns its index in the results.
+    """Collects a transaction's operations. Each method returns its operation's result index.
 
     With `or_skip=True`, an operation whose conditions do not hold is skipped.
     """

@@ -2,7 +2,7 @@
 
 A node executes a request even if its client has left, so early retries multiply the load. Timeouts
 therefore grow when several responses are slow. A frozen node sends no responses, so it does not
-raise them.
+lengthen the timeouts.
 """
 
 import math

@@ -10,7 +10,7 @@ from urllib.parse import unquote
 
 from ._rows import Reply
 
-# Each JSON response below /v1/namespaces has one of these members.
+# A node's JSON response below /v1/namespaces has one of these, except item values and exports.
 MEMBERS = {"revision", "items", "results", "tasks", "epoch", "last_seq", "seq", "parts", "more"}
 MEMBERS |= {"deleted", "next_batch"}
 ITEM = re.compile(r"/v1/namespaces/[^/]+/items/(.+)")

@@ -169,8 +169,8 @@ class TaskChange:
 class TaskRow(TaskChange):
     """A task.
 
-    Only reads return `payload`, `progress`, `result` and `attempts`, and lists do so only with
-    `values=True`.
+    Reads return `payload`, `progress`, `result` and `attempts`, but lists do so only with
+    `values=True`. A handler's task has `payload` and `progress`. Writes return none of the four.
     """
 
     session_id: str | None

@@ -26,7 +26,7 @@ REFUSAL_PAUSE_S = 0.001
 
 def _block(request: Future[None] | None) -> None:
     if request is not None:
-        # Cancelled if the run has ended. Steps then raises RunEnded.
+        # The request is cancelled if the run has ended. Ignore that: Steps then raises RunEnded.
         with suppress(CancelledError):
             request.result()
 
@@ -155,7 +155,7 @@ class _Shield:
 
 def _outcome_of(body: asyncio.Task[Outcome]) -> Outcome:
     """Returns the step's outcome. Re-raises a cancellation, so a loop's shutdown fails no step."""
-    # Only a KeyboardInterrupt escapes from the body. The loop has already raised it, so release.
+    # Release the task if a KeyboardInterrupt escaped from the body: the loop has already raised it.
     if body.exception() is not None:
         return Outcome(error=Release())
     outcome = body.result()

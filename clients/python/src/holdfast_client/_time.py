@@ -16,7 +16,7 @@ def now() -> float:
 
 
 def has_passed(time: float) -> bool:
-    return now() > time - 0.5  # Timers may fire a little early.
+    return now() > time - 0.5  # Allow 0.5 ms, because timers may fire a little early.
 
 
 def seconds_until(time: float) -> float:

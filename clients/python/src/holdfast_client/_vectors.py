@@ -21,7 +21,7 @@ def numbers_of(vector: Any, name: str) -> list[float]:
         if isinstance(listed, Sequence) and len(listed) <= MOST_DIMENSIONS:
             kinds = set(map(type, listed))
             if bool not in kinds and all(issubclass(kind, Real) for kind in kinds):
-                # float() raises an error for a huge integer.
+                # Map a huge integer to infinity, which is rejected below. float() would raise.
                 numbers = [
                     math.inf if type(x) is int and abs(x) > 1e300 else float(x) for x in listed
                 ]

@@ -48,7 +48,8 @@ class Worker:
     def run(self) -> None:
         """Runs the worker, and blocks until it is closed.
 
-        SIGTERM or SIGINT closes the worker, and a second signal ends the grace period.
+        If this runs in the main thread, SIGTERM or SIGINT closes the worker, and a second signal
+        ends the grace period.
         """
         # count() is atomic, which matters if a second signal interrupts the first one's handler.
         signals = itertools.count()
