@@ -79,9 +79,11 @@ async def children_of(
 
 
 async def _end_at_once(scope: Scope, rows: list[TaskRow]) -> None:
-    """Cancels the tasks immediately. Skips any task that has changed since `rows` was read.
+    """Cancels the tasks immediately.
 
     A running task is also released, or its handler would have another 30 s to commit effects.
+    Skips a queued task that has changed since `rows` was read, and a running task whose attempt
+    has ended since then.
     """
 
     async def send(operations: list[Operation]) -> None:

@@ -17,7 +17,7 @@ from . import thread
 
 FOREVER = {"deadline_ms": math.inf}
 SHARED_OPERATIONS = 256
-SHARED_BYTES = 256 << 10  # Also keeps a transaction below the node's limit on new tasks.
+SHARED_BYTES = 256 << 10  # Small enough that a transaction's new tasks fit in one log entry.
 MOST_GROUPS = 4  # Shared transactions in flight. Further commits queue up for the next one.
 MOST_ALONE = 32
 
@@ -131,7 +131,7 @@ class Commits:
                     resolve(commit.is_stored, True)
 
     def _note_failure(self, group: _Group, error: Exception) -> None:
-        """Retries the commits of a failed transaction, in a new group or one by one."""
+        """Retries a failed group's commits, regrouped or singly. A lone commit gets `error`."""
         if len(group.commits) == 1:
             group.commits[0].is_stored.set_exception(error)
             return

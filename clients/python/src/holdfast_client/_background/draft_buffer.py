@@ -17,7 +17,7 @@ class DraftBuffer:
     def __init__(self, scope: Scope, session_path: str, id: str, session_epoch: int | None) -> None:
         self.scope = scope
         self.mutex = threading.RLock()
-        """Guards `parts` and `is_scheduled`."""
+        """Guards appends to `parts`, and `is_scheduled` until the draft is stopped."""
         self.parts: list[bytes] = []
         self.is_scheduled = False
         """True while the sender has the draft queued or in flight, and so will see new parts."""

@@ -69,7 +69,8 @@ class Order:
     def begin_call(self, name: str) -> None:
         """Registers a call of a step or wait. PATIENCE_MS cannot expire before end_call()."""
         with self._mutex:
-            # The call may have to wait until an earlier step's failure is committed.
+            # Suspend the timeout, because the step or wait may block before it looks up its
+            # record, while an earlier step's failure is committed.
             self._calls.add(name)
             if self._current is not None and self._current.thread_id == threading.get_ident():
                 self.end(self._current)
@@ -93,7 +94,7 @@ class Order:
 
     @contextmanager
     def committing(self) -> Iterator[None]:
-        """Must wrap every commit, so that no outcome overtakes one whose response is slower."""
+        """Wraps a record's commit, so that no outcome overtakes one whose response is slower."""
         with self._mutex:
             number = self._commits
             self._commits += 1

@@ -20,7 +20,7 @@ from .suspects import Suspects
 MOST_HELD = 256
 MOST_TAKEN_FROM_OLDER_NODES = 32
 DEFAULT_TTL_MS = 15_000
-# The usual long-poll time. Short, because a frozen node is noticed only after it.
+# The usual long-poll time. Short, because a frozen node is noticed only when a poll is overdue.
 USUAL_WAIT_MS = 2000
 LONGEST_WAIT_MS = 30_000  # The long-poll limit if the lease is longer than the default.
 # The long-poll time while a stopped handler or an isolated task (suspects.py) runs. It is short
@@ -202,8 +202,8 @@ class Registration:
         for run in [*self._completions]:
             if self._named.get(run.row.id) is run:
                 del self._named[run.row.id]
-            # Send this completion separately. The response's `stop` list has only task ids, so a
-            # rejection could be mistaken for one of a later run of the task.
+            # If the run is no longer held, send its completion separately. The response's `stop`
+            # has only task ids, so its rejection could be mistaken for that of a later run.
             else:
                 self._settle(run, is_stored=False)
         self._carried = [*self._completions]

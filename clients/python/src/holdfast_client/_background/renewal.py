@@ -19,7 +19,7 @@ def renewal_of(lock: Lock, ttl_ms: float, affinity: Affinity) -> Operation:
 
 
 async def _renew(scope: Scope, operation: Operation) -> float | None:
-    """Renews the lock. Returns the start time of the successful call, or None if it is gone."""
+    """Renews the lock. Returns when the successful call began, or None if the lock is gone."""
     backoff = Backoff()
     while True:
         began = now()

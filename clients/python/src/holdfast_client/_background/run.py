@@ -70,7 +70,7 @@ class Run:
         self.steps: Steps | None = None
         """The state of the run's steps. None until it is first needed."""
         self.mutex = threading.RLock()
-        """Guards the state in `steps`, and makes stop() atomic for the threads that run steps."""
+        """Guards most of `steps` (see steps.py), and makes stop() atomic for running steps."""
         self.outage_ms: float = 0
         """Set by the dispatcher. The worker's `outage_ms` option."""
         self.waited_ms: float | None = None
@@ -120,7 +120,7 @@ class Run:
         return write("POST", f"tasks/{self.row.id}/{name}", {"epoch": self.row.epoch, **given})
 
     def stop(self, reason: StopReason) -> None:
-        """Asks the handler to stop. Does nothing after the handler has returned."""
+        """Asks the handler to stop. Does nothing once the dispatcher has ended the run."""
         if self.has_returned:
             return
         with self.mutex:
@@ -170,7 +170,7 @@ class Run:
         return next_delay_ms(outage, 0) if self._attempt < self.row.max_attempts else None
 
     async def end(self, outcome: Outcome) -> None:
-        """Sends the outcome, and returns when the cluster has acknowledged it.
+        """Sends the outcome, unless `is_abandoned`. Returns when the cluster has acknowledged it.
 
         Until then, polls must report the task as held, or the cluster would deliver it again.
         """

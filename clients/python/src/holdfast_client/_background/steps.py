@@ -3,7 +3,8 @@
 Frameworks may swallow exceptions. So the first reason to end the run is recorded here, and the
 worker reports it whatever the handler does afterwards. The handler's threads and the background
 thread share this state under the run's mutex. Requests run in the background thread, and report
-their results only through this state.
+their results only through this state. They add to the history, and set the backoff, the retried
+errors and the children's outcomes, without the mutex.
 """
 
 import asyncio
@@ -526,7 +527,10 @@ class Steps:
         self._notify()
 
     def settle(self, outcome: Outcome, on_settled: Callable[[], None]) -> None:
-        """Notes the handler's return. Calls `on_settled` once no step or wait is pending."""
+        """Notes the handler's return. Calls `on_settled` once no step, wait or request is pending.
+
+        If the run is interrupted, `on_settled` is called after at most GRACE_S.
+        """
         with self._run.mutex:
             self._has_handler_returned = True
             self._on_settled = on_settled

@@ -39,7 +39,7 @@ class Suspects:
         release.add_done_callback(self._releases.discard)
 
     async def wait_for_releases(self) -> None:
-        """Waits until the other suspects are released, or a crash would use their last attempt."""
+        """Awaits the other suspects' release, so that a crash cannot use their last attempt."""
         while self._releases:
             await asyncio.wait(self._releases)
 
