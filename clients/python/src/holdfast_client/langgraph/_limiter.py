@@ -12,7 +12,7 @@ MOST_REQUESTS = 16
 
 
 class Limiter:
-    """Provides one semaphore per id. It is freed once no call holds it or waits for it."""
+    """Provides one semaphore per id. Unused semaphores are freed, except for `_last`."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()

@@ -72,10 +72,11 @@ def cut(
     before: ChainEnd | None = None,
     hashed: Recent[Hashed] | None = None,
 ) -> tuple[Bytes, ChainEnd | None]:
-    """Returns the stored form of `data`, and its chain's end, if any. Adds pieces to `writes`.
+    """Splits `data` into pieces, and appends the writes that store them to `writes`.
 
-    If `data` extends the value that ends at `before`, the new pieces continue that chain. Their
-    writes fail if the chain was deleted or extended in the meantime.
+    Returns the stored reference and its ChainEnd. Up to `small` bytes are stored inline instead,
+    with no ChainEnd. If `data` extends the value stored up to `before`, only the new bytes are
+    written, and these writes fail if that chain was deleted or extended in the meantime.
     """
     if len(data) <= small:
         return {"base64": _base64(data)}, None

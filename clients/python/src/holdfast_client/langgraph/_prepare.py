@@ -128,8 +128,8 @@ def prepare(
 
     newest_id = last_segment_of(newest[0].key) if newest else ""
     rows = (yield from read_range(Range(keys.writes("", newest_id)))) if newest else []
-    # When forking from an older checkpoint, pass the answer on unchanged. LangGraph runs that step
-    # again, so the ids of its interrupts are not known yet.
+    # On a fork from an older checkpoint, set `resume` to None, so that the answer is not bound to
+    # interrupt ids. LangGraph runs that step again, so the ids are not known yet.
     is_fork = place.checkpoint_id not in ("", newest_id)
     resume = given.resume if isinstance(given, Command) and not is_fork else None
     if runs:

@@ -95,7 +95,7 @@ class Range:
 
 
 def only(key: str, most_bytes: int = 4096) -> Range:
-    """The range that contains only `key`. Unlike a GET, a listing also returns the item's user."""
+    """Returns a range with only `key`. Used instead of a GET, which omits the item's user id."""
     return Range(key, before=just_after(key), page_rows=1, is_one_page=True, most_bytes=most_bytes)
 
 

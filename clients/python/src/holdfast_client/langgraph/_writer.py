@@ -146,7 +146,7 @@ class Writer:
             self._cache.ends.set(prefix, end)
 
     def _write(self, first: list[Write], last: list[Write]) -> Plan[None]:
-        """Commits the writes. If the config has no user (as in a snapshot), uses the thread's."""
+        """Commits the writes, as the thread's user if the config (e.g. get_state()'s) has none."""
         if not last:
             return
         entry = self._keys.entry
