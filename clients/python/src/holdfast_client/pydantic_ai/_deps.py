@@ -32,7 +32,10 @@ def _attributes(value: Any) -> dict[str, Any]:
 
 
 def _members(value: Any, is_root: bool) -> Collection[Any] | None:
-    """Returns the members of plain data. None for objects like pools, which other tasks alter."""
+    """Returns the members of a container, dataclass, BaseModel or the root of `deps`.
+
+    None for scalars, and for opaque objects such as connection pools, which other tasks may mutate.
+    """
     if isinstance(value, dict | list | tuple | deque | set | frozenset):
         return value
     # Exclude agents and models explicitly, because they are dataclasses too.

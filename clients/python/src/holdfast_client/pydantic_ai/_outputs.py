@@ -68,7 +68,7 @@ def _unpack(record: Record) -> Any:
             return {_unpack(key): _unpack(each) for key, each in pairs}
         case {"class": name}:
             module, _, path = name.partition(":")
-            # Only loaded modules: stored data must not cause an import.
+            # Look only in loaded modules: stored data must not cause an import.
             kind: Any = sys.modules[module]
             for member in path.split("."):
                 kind = vars(kind)[member]
