@@ -1,4 +1,4 @@
-"""Runs one holdfastd for all tests of a process. It exits even if that process is killed."""
+"""Runs one holdfastd for all tests of a process. The node exits even if the process is killed."""
 
 import atexit
 import subprocess
