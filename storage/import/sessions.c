@@ -69,7 +69,8 @@ enum status import_event(struct import_batch *batch, const struct import_event *
         return import_refuse(batch, "seq must be greater than that of the preceding event");
     }
     log->next_seq = highest(log->next_seq, given->row.seq);
-    if (log->event_count == 0) { /* First event: continue after any trimmed events. */
+    /* First event: link it to the last trimmed event (prev_seq, or else seq - 1). */
+    if (log->event_count == 0) {
         bool is_known = given->row.prev_seq != 0 && given->row.prev_seq < log->next_seq;
 
         log->last_seq = is_known ? given->row.prev_seq : log->next_seq - 1;
@@ -140,11 +141,11 @@ enum status import_event_id(struct import_batch *batch, const struct import_even
 
 /* --- Sessions --- */
 
-/* Choose the session's next event number. Clients may have seen other events under this session id:
- * in a replaced or deleted session, or in the source cluster after the export. New events must not
- * reuse their numbers. So unless the import has is_gapless set, numbering jumps past the current
- * time as origin_time_steps(), and past the revision. The revision is the higher of the two only
- * briefly after a restore, or if the clock is behind. */
+/* Choose the session's next event number. Clients may have seen other events under this session
+ * id: in a replaced or deleted session, or in the source cluster after the export. New events must
+ * not reuse their numbers. So unless the import has is_gapless set, numbering jumps above both the
+ * revision and origin_time_steps(), the current time in units of 2^-20 s. The revision is the
+ * higher of the two only briefly after a restore, or if the clock is behind. */
 static void set_numbers(const struct import_batch *batch, const struct session_row *given,
                         const struct session_row *replaced, struct session_row *row)
 {

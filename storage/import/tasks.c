@@ -321,8 +321,8 @@ enum status import_task_step(struct import_batch *batch, const struct import_ste
 
 /* --- Schedules --- */
 
-/* The schedule keeps its next run time. If that time has passed at IMPORT_END, the leader creates
- * the overdue task. */
+/* Import a schedule. Unless it is paused, it keeps its next run time. If that time has passed at
+ * IMPORT_END, the leader creates the overdue task. */
 enum status import_schedule(struct import_batch *batch, const struct schedule_row *given)
 {
     struct execution *execution = batch->execution;
