@@ -37,7 +37,8 @@ void jsontext_begin(struct jsontext *reader, struct slice text)
 
 void jsontext_allow_envelope(struct jsontext *reader)
 {
-    reader->spare_levels = LIMIT_JSON_DEPTH; /* Far more nesting than any response adds. */
+    /* Double the depth limit, which is far more than any response needs. */
+    reader->spare_levels = LIMIT_JSON_DEPTH;
 }
 
 /* --- Tokens --- */

@@ -134,7 +134,7 @@ static json_t *parse(struct parser *parser, const struct outline *expected)
         } else if (first == '{') {
             is_good = parse_member(parser, element.inside, name, whole);
         } else {
-            /* An array element. It may be an object only if the outline describes the elements. */
+            /* Parse an array element, expecting an object if the outline lists its fields. */
             json_t *value = parse(parser, element.inside == NULL ? NULL : &element);
 
             is_good = json_array_append_new(whole, value) == 0;
