@@ -2,7 +2,7 @@
  *
  * A *run* is a series of accesses at ascending, nearby offsets, as in a restored file, or in the
  * pages that one flush added. The file is prefetched ahead of a run by about as much as the run has
- * read. So short reads and scattered pages prefetch nothing, and waste is proportional to the
+ * read. So short or scattered reads prefetch no extra pages, and waste is proportional to the
  * useful work. Several runs are tracked, because an export alternates between indexes, sessions and
  * events.
  *

@@ -61,7 +61,7 @@ void row_encode(const struct row_format *format, const void *row, struct buffer 
 }
 
 /* Read a byte that must be below @count, and fail the reader otherwise. Being strict ensures
- * that a row has only one valid encoding. */
+ * that each bool or enum value has only one valid encoding. */
 static uint8_t get_below(struct wire_reader *reader, uint8_t count)
 {
     uint8_t value = wire_get_u8(reader);
