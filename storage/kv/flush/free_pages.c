@@ -43,7 +43,7 @@ static int drop_list(const struct store *store, MDB_val list)
 
 int free_pages_drop(struct store *store, size_t txnid)
 {
-    /* Borrow the scrub's read transaction, which is idle because no scrub runs during a flush. */
+    /* Borrow the scrub's idle read transaction: scrub steps never overlap with a flush. */
     MDB_txn *mdb = store->scrub.mdb;
     MDB_val key = {.mv_size = sizeof txnid, .mv_data = &txnid};
     MDB_cursor *cursor;
