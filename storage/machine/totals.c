@@ -19,7 +19,7 @@
 struct totals {
     struct store *store;
     pthread_t thread;
-    pthread_mutex_t mutex; /* Protects the fields below. */
+    pthread_mutex_t mutex; /* Protects the fields below; @is_stopping is also read without it. */
     pthread_cond_t wake;
     atomic_bool is_stopping;
     struct totals_sums sums;

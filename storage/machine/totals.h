@@ -27,7 +27,8 @@ struct totals_sums {
     /* The longest time that a ready task has been waiting for a worker; 0 if none is waiting.
      * Paused and manual agents are excluded. */
     uint64_t longest_wait_ms;
-    double quota_used; /* Used fraction of the fullest quota; 0 if no quota is set. */
+    /* Used fraction of the fullest quota other than writes_per_s; 0 if none is set. */
+    double quota_used;
     struct ranking rankings[RANKING_KINDS];
     struct totals_mode modes[NAMESPACE_MODES];
 };
@@ -41,8 +42,8 @@ MUST_USE enum status totals_add_up(struct store *store, struct view *view, uint6
 /* Start the background thread. Returns STATUS_IO if that fails. */
 MUST_USE enum status totals_open(struct store *store, struct totals **totals, struct error *error);
 
-/* Copy the latest results, which are a few seconds old. Returns false if there are none yet.
- * Thread-safe. */
+/* Copy the latest results, which are normally a few seconds old. Returns false if there are none
+ * yet. Thread-safe. */
 bool totals_get(struct totals *totals, struct totals_sums *sums);
 bool totals_get_ranking(struct totals *totals, enum ranking_kind kind, struct ranking *ranking,
                         uint64_t *age_ms);

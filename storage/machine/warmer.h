@@ -37,7 +37,8 @@ struct warmer *warmer_open(struct store *store, const char *thread_name);
  * WARMER_RECENT_MS ago. The table has a fixed size, so a use may be forgotten. */
 bool warmer_note_use(struct warmer *warmer, uint64_t hash, uint64_t now_ms);
 
-/* Queue @job. Returns false, and runs no callback, if warming is not needed or the pool is full. */
+/* Queue @job. Returns false, and runs no callback, if warming is not needed, or if the pool is
+ * full, closing or unable to start a thread. */
 MUST_USE bool warmer_submit(struct warmer *warmer, struct warmer_job *job);
 
 /* Wait until all jobs are done, then free the warmer. Accepts NULL. */
