@@ -1,8 +1,8 @@
 /* The kinds of records in the state ("nouns"), and how maintenance handles each: when a record is
  * due, when its namespace is deleted, and when it was queued for purging.
  *
- * noun.c has one table row per kind. maintenance.c and namespace.c use that table, and refer to no
- * specific noun. Apply thread only. */
+ * noun.c has one table row per kind. maintenance.c and namespace.c call the nouns' functions
+ * through that table. Apply thread only. */
 #ifndef HOLDFAST_STORAGE_NOUN_H
 #define HOLDFAST_STORAGE_NOUN_H
 

@@ -1,5 +1,5 @@
 /* Keeps users out of other users' sessions. If a user may access only their own sessions, each
- * of their operations carries the user id as a precondition, which is checked here. */
+ * operation on a session or its events carries the user id as a precondition, checked here. */
 #ifndef HOLDFAST_STORAGE_SESSION_USER_H
 #define HOLDFAST_STORAGE_SESSION_USER_H
 

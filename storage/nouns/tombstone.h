@@ -1,5 +1,6 @@
-/* A tombstone replaces a deleted session for a day. It prevents reuse of the id, and records who
- * deleted the session. Any thread may read; only the apply thread writes. */
+/* A tombstone replaces a deleted session for a day. It prevents reuse of the id, except by an
+ * import, and records who deleted the session. Any thread may read; only the apply thread writes.
+ */
 #ifndef HOLDFAST_STORAGE_TOMBSTONE_H
 #define HOLDFAST_STORAGE_TOMBSTONE_H
 
