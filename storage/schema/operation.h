@@ -19,7 +19,8 @@
  *   number    1 to 127; stored in the log and sent between nodes, so never change or reuse one
  *   level     the feature level that added the kind (feature.h); rejected below that level
  *   scope     IN_NAMESPACE, or OF_CLUSTER if the command names no namespace
- *   growth    ADDS if the operation is rejected when a disk is full, KEEPS if it is still allowed
+ *   growth    ADDS if the operation is rejected when a disk is full, KEEPS if it is still allowed;
+ *             for exceptions, see command_needs_disk()
  *   body      the codec for its fields: operation_body_... in operation_codec.h
  *   execute   the function that executes it (storage/state/execution.h) */
 #define OPERATION_LIST(X) NOUN_OPERATION_LIST(X) TASK_OPERATION_LIST(X) IMPORT_OPERATION_LIST(X)
@@ -114,8 +115,9 @@ enum operation_kind {
 
 /* How a request specifies a time-to-live. Stored: never change or reuse a number. */
 enum ttl_kind {
-    TTL_ABSENT = 0, /* Omitted: PUT clears the TTL; PATCH and touch renew the stored TTL. */
-    TTL_CLEAR = 1,  /* The request has null, which removes the TTL. */
+    /* Omitted: PUT clears the TTL. PATCH and touch renew the stored TTL, but not a token's. */
+    TTL_ABSENT = 0,
+    TTL_CLEAR = 1, /* The request has null, which removes the TTL. */
     TTL_SET = 2
 };
 
@@ -219,7 +221,7 @@ struct trim_operation {
 /* Stored: never change or reuse a number. */
 enum namespace_mode {
     NAMESPACE_OPEN = 0,
-    NAMESPACE_READ_ONLY = 1, /* Client writes are rejected during execution. */
+    NAMESPACE_READ_ONLY = 1, /* Execution rejects client writes, except merge imports. */
     NAMESPACE_IMPORTING = 2, /* Closed to clients. Only an import sets this mode. */
     NAMESPACE_MODES
 };
