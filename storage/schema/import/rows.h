@@ -42,8 +42,8 @@ struct import_row {
     /* The remaining fields are internal to execution. */
     bool is_paused;
     bool is_gapless; /* Event numbers continue from those in the file, without a gap. */
-    /* An unfinished erasure was imported and is running again. Objects imported after it could
-     * escape it, so their kinds are now rejected. */
+    /* An unfinished erasure was imported and is running again. It could miss later sessions, items
+     * or tasks, so all kinds that precede erasures in an export are now rejected. */
     bool is_erasing;
     uint64_t spare_erasure_id; /* Next id to try, counting down, if an erasure needs a free id. */
     uint64_t quotas[QUOTAS];   /* The quotas that IMPORT_END will set. */
