@@ -110,7 +110,7 @@ struct task_row {
     uint64_t revision_before_bulk;
     bool has_earlier_parts; /* An import stored children or blocking tasks before this task. */
     /* Scheduling state, from which task.c derives the task's index entries. */
-    bool is_active; /* The task holds one of its lane's slots, which it keeps until it ends. */
+    bool is_active; /* The task holds a lane slot, until it ends or is blocked again. */
     /* This task has ended before, so the task in @blocks no longer counts it in blocked_by. */
     bool was_ended;
     enum task_place place;
@@ -171,7 +171,7 @@ struct lane_row {
     uint64_t active;
     uint64_t waiting; /* Number of tasks with PLACE_LANE. */
     uint64_t next_number;
-    struct slice newest;   /* Id of the most recently created task. */
+    struct slice newest;   /* Id of the task added last, which may have ended or been removed. */
     uint64_t first_number; /* Lower bound of the place_number of all waiting tasks. */
 };
 
