@@ -9,9 +9,9 @@
 
 bool clone_has_store(const char *directory);
 
-/* Durably copy the store in @from to the new directory @to. Returns STATUS_BUSY if the store is
- * open, or STATUS_NOT_FOUND if @from has none. Other errors: STATUS_IO, STATUS_PERMISSION,
- * STATUS_DISK_FULL. */
+/* Copy the store in @from to the new directory @to. Syncs the file and the parent of @to, but
+ * not @to itself. Returns STATUS_BUSY if the store is open, or STATUS_NOT_FOUND if @from has none.
+ * Other errors: STATUS_IO, STATUS_PERMISSION, STATUS_DISK_FULL. */
 MUST_USE enum status clone_store(const char *from, const char *to, struct error *error);
 
 #endif
