@@ -4,8 +4,8 @@
  * different B-tree pages. So from FEATURE_LEVEL_ORDERED_EVENT_IDS on, an id that is a version 7
  * UUID is keyed by the UUID first. Such keys sort by time, so recent ids share pages.
  *
- * The only way to list a session's time-ordered records is through its events. So when a trim or
- * rewind deletes an event, its record is rekeyed by session, where it can still be found. For
+ * The only way to list a session's time-ordered records is through its events. So when a trimmed
+ * or rewound event is purged, its record is rekeyed by session, where it can still be found. For
  * errors, see store.h. */
 #ifndef HOLDFAST_STORAGE_EVENT_ID_H
 #define HOLDFAST_STORAGE_EVENT_ID_H

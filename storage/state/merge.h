@@ -1,6 +1,6 @@
 /* Applies merge patches (RFC 7396) to documents that are stored as JSON text. From
  * JSONTEXT_LEVEL on, numbers keep all their digits and strings their exact contents, in both target
- * and patch. */
+ * and patch. The exception is an item from feature level 1 that contains NUL bytes. */
 #ifndef HOLDFAST_STORAGE_MERGE_H
 #define HOLDFAST_STORAGE_MERGE_H
 
