@@ -19,7 +19,7 @@ struct level_age {
 /* Record that all members currently support @level. Pass 0 if some member's level is unknown. */
 void level_age_see(struct level_age *age, unsigned level, uint64_t now_ms);
 
-/* True if all members have supported @level for at least @delay_ms. */
+/* True if all members have supported @level for @delay_ms, or since a new cluster's start. */
 bool level_age_is_over(const struct level_age *age, unsigned level, uint64_t delay_ms,
                        uint64_t now_ms);
 

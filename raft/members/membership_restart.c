@@ -2,7 +2,8 @@
  *
  * The leader permits a restart by marking the member as drained in the member table; the restart
  * clears the mark. The leader decides only while none of its changes to that table is pending, and
- * after it has executed those of earlier leaders. So two members never have permission at once. */
+ * after it has executed those of earlier leaders. So two permanent members never have permission
+ * at once. A drained temporary member does not delay other members. */
 #include <inttypes.h>
 #include <stdio.h>
 

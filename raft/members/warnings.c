@@ -296,7 +296,8 @@ static const struct node_member *find_standby_elsewhere(const struct node_status
     return NULL;
 }
 
-/* Warn only if swapping one voter with a standby would let the cluster survive losing any zone. */
+/* Warn if losing one zone would stop the cluster, but only if swapping one voter with a standby
+ * would let the cluster survive losing any zone. */
 static void look_at_zones(struct search *search)
 {
     const struct node_status *status = search->status;
@@ -669,8 +670,8 @@ const char *warning_code(enum warning_kind kind)
 
 /* --- Logging --- */
 
-/* Log that a warning has ended, but only if the problem is really solved. For example, a disk
- * warning also disappears when the member falls silent. */
+/* Log that a warning has ended, if its @kind has such a message. Log nothing about a silent
+ * member, because its other warnings disappear although their problems may remain. */
 static void tell_end(const struct node_status *status, enum warning_kind kind, uint64_t id)
 {
     for (unsigned i = 0; i < status->n_members; i++) {

@@ -57,8 +57,8 @@ struct warnings_log {
     } told[WARNINGS_MAX];
 };
 
-/* Log new warnings, repeat active ones every minute, and log the end of resolved ones. Warnings
- * that are not urgent, or whose cause may be intentional, are not repeated. */
+/* Log new warnings, and repeat active ones every minute. For some kinds, also log their end.
+ * Warnings that are not urgent, or whose cause may be intentional, are not repeated. */
 void warnings_log(struct warnings_log *log, const struct node_status *status, uint64_t now_ms);
 
 #endif
