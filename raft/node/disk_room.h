@@ -1,5 +1,5 @@
 /* Decides whether new data fits into the space that deletions have freed inside the state file. The
- * file never shrinks, so the file system does not report that space as free.
+ * file does not shrink while the node runs, so the file system does not report that space as free.
  *
  * Only space by which the state has shrunk counts, not every free page: a busy file always has free
  * pages, and still grows. No I/O. */

@@ -110,7 +110,7 @@ static enum status save_sightings(struct node *node, struct error *error)
     return status;
 }
 
-/* --- Doubt about lost log entries (raft/repair/doubt.h) --- */
+/* --- Tracking possibly lost log entries ("doubt", raft/repair/doubt.h) --- */
 
 enum status node_load_notes(struct node *node, struct error *error)
 {

@@ -16,8 +16,8 @@ static bool has_archive(const struct node_storage *storage)
            !archive_is_off(storage->options.settings->archive);
 }
 
-/* Disk space that the journal, snapshots and the archive leave free: twice the floor below which
- * the cluster rejects writes. */
+/* Disk space that the journal, snapshots and the archive try to leave free: twice the floor below
+ * which the cluster rejects writes. Incremental backups may use part of this space. */
 static uint64_t reserve_bytes(const struct node_storage *storage)
 {
     return 2 * storage->options.settings->free_disk_floor_bytes;

@@ -1,8 +1,8 @@
 /* A node's storage components: the store, the apply thread and its journal, snapshots, the archive
  * and the mirror.
  *
- * The thread that opens the node also opens and closes the storage. In between, the pointers do not
- * change, except that node_storage_stop() closes the applier and sets it to NULL. */
+ * The thread that opens the node also opens, starts and closes the storage. After the start, the
+ * pointers do not change, except that node_storage_stop() sets the applier to NULL. */
 #ifndef HOLDFAST_RAFT_NODE_STORAGE_H
 #define HOLDFAST_RAFT_NODE_STORAGE_H
 
