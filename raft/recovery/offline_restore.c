@@ -263,7 +263,8 @@ static enum status on_imported(void *data, uint64_t bytes, uint64_t of_bytes, st
     return STATUS_OK;
 }
 
-/* True if @status means that the copy cannot be continued. False for disk and network errors. */
+/* True if @status means that the copy or the backups after it are unusable, so that the copy
+ * cannot be brought to the requested point. False for disk and network errors. */
 static bool is_unusable(enum status status)
 {
     return status == STATUS_MISMATCH || chain_walk_skips(status);
@@ -473,7 +474,8 @@ static enum status open_source(struct restoring *restoring, struct error *error)
     wanted.has_copy =
         options->from_state != NULL || (is_unfinished(options->directory) && !options->starts_over);
     wanted.is_alone = true;
-    /* Do not append to a prepared copy: that leaves holes in its file, which slow the next run. */
+    /* With --prepare, reuse free pages instead of growing the state file (replay_append()),
+     * because growing leaves holes in the file, which slow the next run. */
     wanted.appends = !options->prepares;
     wanted.on_loaded = on_loaded;
     wanted.loaded_data = restoring;
