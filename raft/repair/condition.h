@@ -3,8 +3,9 @@
  * feed doubt.h and fork.h, and let a leader detect that a member has lost entries.
  *
  * Each member reports its highest index that is both committed and persisted. The others remember
- * that index (a "sighting") and send it back, so that the member can detect a loss of entries. A
- * node exchanges no votes with a peer until that peer has sent its sighting.
+ * that index (a "sighting") and send it back, so that the member can detect a loss of entries. From
+ * feature level 5 on, a node exchanges no votes with a peer until that peer has sent its sighting,
+ * unless the peer's version has no condition frames.
  *
  * Runs on the consensus thread, or in the simulator. */
 #ifndef HOLDFAST_RAFT_CONDITION_H

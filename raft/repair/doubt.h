@@ -1,11 +1,12 @@
 /* Raft assumes that a node never loses an acknowledged entry. A node that may have lost one is
  * "in doubt": it accepts entries, but does not help to elect a leader that could lack them.
  *
- * Doubt begins if the log check at startup suspects a loss (raft/log/log_end.h), or if another
- * member has seen a higher index than this node's log had at startup (condition.h).
+ * Doubt begins if the log check at startup suspects a loss (raft/log/log_end.h), if a repair sets
+ * the log aside (repair.h), or if another member has seen a higher index than this node's log had
+ * at startup (condition.h).
  *
- * Doubt ends when the node has persisted all entries that a leader had when the two connected.
- * Without a leader, these rules apply:
+ * Doubt ends when the node has persisted the leader's log, up to the last index in that leader's
+ * first status of the term. Without a leader, these rules apply:
  *
  * - Once all voters have reported, the node votes for a candidate whose log is as new as theirs.
  * - After DOUBT_LEADERLESS_MS with all voters connected, the doubt ends.
@@ -66,8 +67,8 @@ bool doubt_is_refilling(const struct doubt *doubt);
 /* True while this node refills its log, or waits for a replacement of its damaged state. */
 bool doubt_is_repairing(const struct doubt *doubt);
 
-/* Call after @peer's first condition frame. Begins a doubt if the peer has seen this node's log
- * reach further than it did at startup. */
+/* Call after @peer's first report on the logs (condition.h). If @peer saw a higher index on this
+ * node than this node had at startup, entries may be lost, and this node enters doubt. */
 void doubt_compare_with_start(struct doubt *doubt, const struct known_peer *peer);
 
 /* Handle a peer's status. A leader's first status in a term sets the index to catch up to. */

@@ -44,8 +44,8 @@ bool fork_hear(struct fork *fork, const struct frame_condition *condition, bool 
     return note(fork, was_conflict, now_ms);
 }
 
-/* A peer that is itself in conflict with a majority does not count toward FORK_STOPS. Otherwise
- * three voters with three different histories would all stop. */
+/* This node stops if a majority of the voters conflict with it. Peers that are outvoted
+ * themselves do not count, or three voters with three different histories would all stop. */
 enum fork_verdict fork_judge(const struct fork *const voters[], unsigned n, unsigned n_voters,
                              uint64_t now_ms)
 {

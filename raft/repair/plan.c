@@ -69,7 +69,8 @@ static bool moves_back(const struct plan_facts *facts)
     if (facts->stage == SET_ASIDE_MOVING) {
         return !facts->is_on || facts->aside_part == DATA_PART_NONE;
     }
-    /* Never move a log back, because the node may have acknowledged entries in the new log. */
+    /* Once the move to set-aside/ is complete, a log repair is not undone, because the node may
+     * have acknowledged entries in the new log. */
     return facts->stage == SET_ASIDE_WAITING && !facts->has_new_data &&
            (facts->aside_part == DATA_PART_NONE ||
             (facts->aside_part == DATA_PART_STATE && !facts->is_on));

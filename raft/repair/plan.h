@@ -42,15 +42,15 @@ struct plan_facts {
 };
 
 enum plan_action {
-    PLAN_START,     /* Proceed with startup, which still fails if a marker file remains. */
+    PLAN_START,     /* Proceed with startup, which fails on a "damaged" or "diverged" marker. */
     PLAN_SCRUB,     /* Scrub the state, and mark it as damaged if the scrub finds damage. */
     PLAN_SET_ASIDE, /* Move the damaged part to set-aside/, or finish an interrupted move. */
     PLAN_MOVE_BACK,
     PLAN_REFUSE, /* Exit with status 3. */
 };
 
-/* Choose the next action at startup. After PLAN_SET_ASIDE or PLAN_MOVE_BACK, call again with the
- * new facts. With PLAN_REFUSE, *@why_not is set to the reason, a clause that follows "because". */
+/* Choose the next action at startup. After PLAN_SCRUB, PLAN_SET_ASIDE or PLAN_MOVE_BACK, call again
+ * with the new facts. With PLAN_REFUSE, *@why_not is the reason, a clause to follow "because". */
 enum plan_action plan_start(const struct plan_facts *facts, const char **why_not);
 
 /* The repair progress of a running node that has set data aside. */

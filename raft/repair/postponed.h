@@ -5,7 +5,7 @@
 
 #include "raft/protocols/roster.h"
 
-/* Before this node stops, every other member must have reported having its state for this long. */
+/* How long this node delays its stop after another member begins to report having its state. */
 #define POSTPONED_SETTLE_MS 3000U
 
 enum postponed_step {

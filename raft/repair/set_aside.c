@@ -316,8 +316,8 @@ enum status set_aside_delete_data(const char *directory, bool *had_data, struct 
     return status;
 }
 
-/* A replaced_ms that is a day in the future also counts as due, because release 0.5.0 stored
- * wall-clock time, which may be far ahead of cluster time. */
+/* The old data is due when replaced_ms is at least a day in the past or in the future. The future
+ * counts because release 0.5.0 stored wall-clock time, which may be far ahead of cluster time. */
 bool set_aside_is_due(const struct set_aside *aside, uint64_t time_ms)
 {
     const uint64_t then_ms = aside->replaced_ms;
