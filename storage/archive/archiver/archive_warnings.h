@@ -6,10 +6,10 @@
 #include "storage/archive/archiver/archiver.h"
 
 enum archive_warning {
-    ARCHIVE_WARNING_SPACE,     /* The next full backup of a repository will not fit. */
+    ARCHIVE_WARNING_SPACE,     /* The next full backup of a repository may not fit. */
     ARCHIVE_WARNING_RETENTION, /* No repository has room for the configured number of days. */
     ARCHIVE_WARNING_RESTORE,   /* A restore would exceed --archive-restore-target. */
-    ARCHIVE_WARNING_EXPOSED,   /* New writes cannot be restored before the next full backup. */
+    ARCHIVE_WARNING_EXPOSED,   /* New writes may be unrestorable until the next full backup. */
     ARCHIVE_WARNING_LOWERED,   /* A lowered --archive-retention will delete backups. */
     ARCHIVE_WARNING_DIFFERS,   /* The node that archives has a lower retention than this one. */
     ARCHIVE_WARNING_OVERDUE,   /* Expired backups stay until a test restore succeeds. */

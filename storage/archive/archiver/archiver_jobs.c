@@ -8,7 +8,7 @@
  * Failures:
  * - If the copy cannot be restored, is damaged or does not fit, JOB_EXPORT_LIVE runs instead. If
  *   the cause may be transient, the restore is retried once first.
- * - The status reports any failed job until a later attempt succeeds.
+ * - The status reports a failed job until a later attempt succeeds, or another node takes over.
  *
  * Incremental backups continue in all these cases. */
 #include <errno.h>

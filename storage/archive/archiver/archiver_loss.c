@@ -7,7 +7,7 @@
  * during the upload. If it is gone, the catalog is reloaded, and the chain continues at its current
  * end: from the journal if possible, or else with a full backup.
  *
- * A damaged object cannot be rewritten, because names are never reused. Instead, a new full backup
+ * A damaged object cannot be rewritten, because objects are immutable. Instead, a new full backup
  * makes it unnecessary. The periodic check reads the newest incremental backup's header, and checks
  * that the newest full backup exists. Other damage is found by merging and by test restores. */
 #include <inttypes.h>
@@ -135,7 +135,8 @@ static enum status find_full(struct archiver *archiver, struct error *error)
         names_segment(full->directory, archiver->next_segment++ % full->n_segments, name);
         status = archiver_find_object(archiver, name, error);
     }
-    if (status == STATUS_CORRUPT) { /* Report now: reloading the catalog would not detect this. */
+    /* Report corruption now, because reloading the catalog would not detect it. */
+    if (status == STATUS_CORRUPT) {
         archiver_note_damage(archiver, 0, error->text);
     }
     return status;

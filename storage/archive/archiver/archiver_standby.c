@@ -68,12 +68,14 @@ enum status archiver_watch_other(struct archiver *archiver, struct error *error)
     enum status status;
 
     chain_state_note(&archiver->chain, CHAIN_FORGOTTEN);
-    archiver->jobs.test_failure[0] = '\0'; /* Retrying failed jobs is now up to the writer. */
+    /* Forget failed jobs, because retrying them is now up to the writer. */
+    archiver->jobs.test_failure[0] = '\0';
     archiver->jobs.full_failure[0] = '\0';
     archiver->marks.was_full = false;
     archiver->marks.skips_delay = false;
     archiver_give_up_merge(archiver);
-    /* After a failure, check without waiting: returning STATUS_OK would be logged as a recovery. */
+    /* Skip the check until it is due, unless the last iteration failed: returning STATUS_OK
+     * without a check would then be logged as a recovery. */
     if (archiver->n_retries == 0 && clock_ms() < archiver->watch_due_ms) {
         return STATUS_OK;
     }

@@ -1,5 +1,6 @@
 /* One iteration ("turn") of the archiving node: check the chain, collect a job's result, prune,
- * make incremental backups, start the next job, and merge. Nothing here waits for a job. */
+ * make incremental backups, start the next job, and merge. A turn waits for a running job only
+ * after canceling it. */
 #include <inttypes.h>
 
 #include "base/os/clock.h"
@@ -27,7 +28,7 @@ static enum status make_deltas(struct archiver *archiver, bool is_forced, struct
     /* If the chain's history is unconfirmed, compare again: the journal may have caught up. */
     if (archiver->chain.history != CHAIN_OWN) {
         status = archiver_check_end(archiver, error);
-        /* Callers would mistake STATUS_NOT_FOUND for a gap in the journal. */
+        /* Replace STATUS_NOT_FOUND, which callers would mistake for a gap in the journal. */
         status = status == STATUS_NOT_FOUND ? STATUS_IO : status;
     }
     archiver_note_lag(archiver);

@@ -121,7 +121,7 @@ static void on_skip(void *data, const char *why)
 {
     struct check *check = data;
 
-    /* Reported later, unless other objects have the same entries. */
+    /* Store the error. check_from() reports it, unless other objects have the same entries. */
     (void)error_set(&check->damage, STATUS_CORRUPT, "%s", why);
 }
 
@@ -211,7 +211,7 @@ static enum status restore_copy(struct job *job, struct restore_facts *facts, st
         .spare_bytes = job->options.reserve_bytes + job->options.full.expected_bytes,
         .is_temporary = true,
         .or_latest = true,
-        .n_threads = 1, /* Each read-ahead thread uses 16 MiB. */
+        .n_threads = 1, /* Only one read-ahead thread, because each uses 16 MiB. */
         .data = job,
         .is_canceled = is_canceled,
         .patience_ms = job->options.patience_ms,

@@ -1,5 +1,5 @@
 /* A long-running job of an archiver: a test restore or a full backup. It has its own thread and
- * repository connection, removes no backups, and shares no state with the archiver's thread.
+ * repository connection, removes no backups, and does not use the archiver's catalog or status.
  *
  * A single thread must start, poll and close the job. */
 #ifndef HOLDFAST_STORAGE_ARCHIVE_JOB_H
