@@ -13,8 +13,8 @@
 
 #define CONNECT_MS 3000u
 #define STALL_S    3600u
-/* The TLS server name between nodes. Every node has a certificate for it, signed by the cluster's
- * authority. The certificate from --tls-cert is only for clients. */
+/* The TLS server name between nodes. --tls-cert does not cover this reserved name, so the other
+ * node responds with a certificate that it signs with the cluster's keys (authority.pem). */
 #define NODE_NAME "node.holdfast.invalid"
 
 struct relay {
