@@ -76,7 +76,7 @@ enum status feed_put(void *feed, struct slice bytes, struct error *error)
     struct item *item;
 
     lock(self);
-    /* feed_stop() also ends this wait, by emptying the queue. */
+    /* Wait for room in the queue. feed_stop() ends this wait too, by emptying the queue. */
     while (self->queued_bytes >= QUEUED_BYTES) {
         CHECK(pthread_cond_wait(&self->feeds->has_room, &self->feeds->mutex) == 0);
     }

@@ -4,7 +4,7 @@
 
 #include "storage/archive/feed/feed.h"
 
-/* All functions below run on the feed's thread. */
+/* The functions below run on the feed's thread. feed_is_stopped() may run on any thread. */
 
 /* Produce all items of @feed. */
 MUST_USE enum status feed_produce(struct feed *feed, const struct feeds_options *options,
