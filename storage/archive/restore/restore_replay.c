@@ -273,8 +273,8 @@ static bool is_finished(const struct restore *restore)
     return is_at_target(restore) || is_at_end(restore);
 }
 
-/* Replay the attempt's chain. If it lacks the next entry, try the other chains in turn. They were
- * written by other nodes of the same cluster, and so have the same entries. */
+/* Replay the attempt's chain. If it lacks the next entry, try the other chains in turn. They
+ * were written by other nodes of the same cluster, and so should have the same entries. */
 static enum status follow_chains(struct restore *restore, struct error *error)
 {
     const struct chain_reader *stuck = restore->attempt.chain;
