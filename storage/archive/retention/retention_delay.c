@@ -1,7 +1,7 @@
 #include "storage/archive/retention/retention_delay.h"
 
-/* Return the time for a new mark: @now_ms, but at least 1 ms after the newest mark, whose writer
- * may have had a later time. */
+/* Return the timestamp for a new mark: @now_ms, but at least 1 ms after the newest mark, in case
+ * the clock of the node that wrote that mark was ahead. */
 static uint64_t next_mark_ms(const struct catalog *catalog, uint64_t now_ms)
 {
     const uint64_t newest_ms = catalog->retentions[catalog->n_retentions - 1].time_ms;

@@ -16,7 +16,7 @@ struct retention_delay {
     uint64_t until_ms; /* When that value expires; 0 if it is the current setting. */
 };
 
-/* Returns true if the newest mark does not record the setting @days; @mark is then filled in. */
+/* Return true and fill in the @mark to write, unless the newest mark already records @days. */
 bool retention_delay_next_mark(const struct catalog *catalog, unsigned days, uint64_t now_ms,
                                struct names_retention *mark);
 

@@ -1,6 +1,7 @@
-/* Finds chains in a node's local archive that the node no longer writes: those of a former cluster,
- * or from before a change of --archive. Nothing deletes them automatically, because they may be the
- * only copy of acknowledged writes. Callable from any thread that may block on disk I/O. */
+/* Finds chains in a node's local archive that the node no longer writes, such as those of a former
+ * cluster, or from before a change of --archive. They may be the only copy of acknowledged writes,
+ * so only those of removed members are pruned automatically (archiver_removed.c). Callable from any
+ * thread that may block on disk I/O. */
 #ifndef HOLDFAST_STORAGE_ARCHIVE_UNUSED_H
 #define HOLDFAST_STORAGE_ARCHIVE_UNUSED_H
 
@@ -8,7 +9,7 @@
 
 struct unused_options {
     const char *directory; /* Absolute path of the local archive. */
-    const char *used_base; /* The chain that the node writes there; "" if there is none. */
+    const char *used_base; /* Name of the chain that this node writes in @directory, or "". */
     const char *key_file;  /* May be NULL. */
     void *data;
     bool (*is_canceled)(void *data);
