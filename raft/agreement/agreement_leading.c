@@ -148,9 +148,9 @@ static bool propose_one(struct agreement *agreement)
     return true;
 }
 
-/* True if so many committed entries await execution that the leader must stop proposing. They do
- * not count toward the limit on entries in flight, because the leader's own flushes would then
- * delay other nodes' clients. */
+/* True if so many committed entries await execution that the leader must stop proposing. This
+ * limit is separate from the one on entries in flight. If those included unexecuted entries, the
+ * leader's own flushes would delay other nodes' clients. */
 static bool is_executor_full(const struct agreement *agreement)
 {
     if (MUTATION(leader_never_waits)) {

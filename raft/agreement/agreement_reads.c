@@ -8,8 +8,8 @@ bool agreement_send_read(void *data, uint64_t peer, const struct frame *frame)
 {
     struct agreement *agreement = data;
 
-    /* Send lease renewals first: this read may confirm a poll, and must not overtake its
-     * renewal. */
+    /* Send pending lease renewals before a read request. A poll's renewal must reach the leader
+     * before the read that confirms the poll (renewals.h). */
     if (frame->type == FRAME_READ_ASK && !agreement_send_renewals(agreement)) {
         return false;
     }

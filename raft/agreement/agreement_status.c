@@ -63,7 +63,7 @@ void agreement_watch_lag(struct agreement *agreement)
 
         peer->lag_ms = lag_after_ms(&agreement->committed, held_by(agreement, peer), now_ms);
     }
-    /* Only standbys become unready by lagging. Otherwise overload could make all nodes unready. */
+    /* Only standbys report NODE_CAUSE_LAGGING. Otherwise overload could make all nodes unready. */
     if (agreement->roster.own_role != NODE_ROLE_STANDBY) {
         agreement->readiness = (struct lag_readiness){0};
     } else if (leader_contact_ms(agreement) != UINT64_MAX) {
@@ -101,8 +101,8 @@ static bool has_lost_leader(const struct agreement *agreement)
     return agreement->roster.own_role != NODE_ROLE_VOTER && leader_contact_ms(agreement) > limit_ms;
 }
 
-/* Return the leader's id, or 0 if it is unknown or lost. A recent status report from the leader
- * is enough to keep it, because some nodes, such as spares, receive no entries. */
+/* Return the leader's id, or 0 if the leader is unknown or lost. It does not count as lost while
+ * it sends status reports, because some nodes, such as spares, receive no entries. */
 static uint64_t known_leader(struct agreement *agreement)
 {
     const struct roster_peer *leader = roster_find(&agreement->roster, agreement->view.leader_id);

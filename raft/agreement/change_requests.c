@@ -10,8 +10,8 @@
 #define CHANGE_WAIT_MS 5000u /* After this long, a request completes with its current progress. */
 /* The cluster feature level that MEMBER_CHANGE_UPDATE needs. */
 #define UPDATE_FEATURE_LEVEL 2u
-/* The feature level that the leader must support for MEMBER_CHANGE_RESTART and later kinds. The
- * other members may be older: RESTART and REPLACE result in commands that all versions know. */
+/* The feature level that the leader must support for MEMBER_CHANGE_RESTART and _REPLACE. Other
+ * members may be older, as all versions know the resulting commands. See also level_of(). */
 #define REQUEST_FEATURE_LEVEL 2u
 /* The cluster feature level that joining by invitation needs. */
 #define INVITED_FEATURE_LEVEL 2u

@@ -2,7 +2,7 @@
  *
  * Each request is sent repeatedly to the current leader (changes.h) until the answer is final;
  * requests are idempotent. If an accepted change is still waiting for members after a few seconds,
- * the request completes with STATUS_TIMEOUT.
+ * the request completes with STATUS_TIMEOUT. A RESTART that would have to wait times out at once.
  *
  * For the consensus thread only. */
 #ifndef HOLDFAST_RAFT_CHANGE_REQUESTS_H

@@ -178,8 +178,8 @@ static const char *kind_text(enum member_change_kind kind)
     return texts[kind];
 }
 
-/* Return the new node's desired role. MEMBER_AUTO becomes MEMBER_VOTER if @lost was to stay a
- * voter. */
+/* Return the desired role of the node that replaces @lost. MEMBER_AUTO becomes MEMBER_VOTER if
+ * @lost is a voter that is not being demoted or removed. */
 static enum member_wanted inherit_role(const struct changes *changes,
                                        const struct member_change *change,
                                        const struct membership_row *lost)

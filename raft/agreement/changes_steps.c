@@ -33,8 +33,8 @@ static uint64_t quiet_limit_ms(const struct changes *changes, uint64_t id)
     return 2 * (uint64_t)changes->options.view->election_timeout_ms + round_trip_ms;
 }
 
-/* True if member @id has the leader's whole log, as promotion to voter requires. Under load that
- * never happens by itself, so pause proposals until the member has acknowledged the last entry. */
+/* True if member @id has the leader's whole log, as promotion to voter requires. If not, pause
+ * proposals for a limited time, because under load the member may never reach the last entry. */
 static bool is_level(struct changes *changes, uint64_t id)
 {
     if (seam_match_index(changes->options.seam, id) == changes->options.view->last_index) {
