@@ -19,7 +19,7 @@ const struct data_entry data_entries[] = {
     {"/unfinished.new", DATA_PART_NONE, DATA_IGNORED},
     {"/temporary", DATA_PART_NONE, 0},
     {"/continue", DATA_PART_NONE, 0},
-    /* The Raft log. A repair moves its files aside, except the term, the vote and raft/seen. */
+    /* The Raft log. A repair moves its files aside, except those listed in set_aside.c. */
     {"/raft", DATA_PART_LOG, DATA_WIPED},
     {"/raft.replaced", DATA_PART_NONE, 0}, /* The old log during files_replace(). */
     /* The state, and data derived from it. */

@@ -1,4 +1,4 @@
-/* The table of all files and folders that a data directory can contain. No I/O. */
+/* The table of the files and folders that Holdfast expects in a data directory. No I/O. */
 #ifndef HOLDFAST_RAFT_DATA_DIRECTORY_H
 #define HOLDFAST_RAFT_DATA_DIRECTORY_H
 
@@ -19,7 +19,7 @@ struct data_mark {
 };
 
 /* Flag: a temporary member deletes this entry at each start, unless the file "continue" exists.
- * It refuses to start if it finds the entry in a directory that is not marked as temporary. */
+ * The member refuses to start if the entry exists in a directory not marked as temporary. */
 #define DATA_WIPED 1U
 /* A directory that contains only entries with this flag counts as empty for a restore. */
 #define DATA_IGNORED 2U
@@ -36,7 +36,7 @@ struct data_entry {
 /* Terminated by an entry with a NULL path. */
 extern const struct data_entry data_entries[];
 
-/* Return the entry that matches the file name @name, or NULL if Holdfast creates no such file. */
+/* Return the entry that matches the file name @name, or NULL for an unknown file. */
 const struct data_entry *data_directory_find(const char *name);
 
 /* Return "state" or "log", or "" for DATA_PART_NONE. */

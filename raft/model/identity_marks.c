@@ -1,5 +1,5 @@
-/* Marker files in a data directory. Each records why the node must not start, or must not vote.
- * identity.h lists them. */
+/* Reads and writes a data directory's marker files, such as "damaged", "doubt" and "unfinished".
+ * identity.h lists them and their effects. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

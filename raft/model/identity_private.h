@@ -19,7 +19,7 @@ struct identity_directory {
     char *received;
     int fd;                /* The open data directory. */
     int lock_fd;           /* Closing this releases the directory's lock. */
-    pthread_mutex_t mutex; /* Held to write the identity file, or to read @cluster. */
+    pthread_mutex_t mutex; /* Guards @stored, @cluster and the identity file while a node runs. */
     struct identity stored;
     struct identity_cluster cluster;
 };

@@ -1,5 +1,5 @@
 /* Replaces the node in a data directory with a restored node, or with one that will join a cluster.
- * Nothing is deleted, and the directory itself is not renamed, so it can be a mount point.
+ * The old data is kept, and the directory itself is not renamed, so it can be a mount point.
  *
  * 1. For a restore, the caller builds the new node in replacement/. The old node can still start.
  * 2. replacement_begin() writes the marker file "unfinished", which prevents any node from

@@ -3,8 +3,8 @@
  *
  * Each kind has its own struct, which begins with struct node_request. Zero it, set
  * @base.message.deliver, @base.home and the kind's inputs, and pass it to the kind's function in
- * raft/node/node.h. The message is delivered to @home once, after @status and the result are filled
- * in. Until then, the node owns the memory. */
+ * raft/node/node.h. If that succeeds, the message is delivered to @home once, with @status and the
+ * result filled in. Until then, the node owns the memory; the caller may use only atomic fields. */
 #ifndef HOLDFAST_RAFT_REQUESTS_H
 #define HOLDFAST_RAFT_REQUESTS_H
 
@@ -46,8 +46,9 @@ struct submission {
     struct node_request base;
     struct buffer command;  /* Encoded as in command.h. The caller frees this and @result. */
     unsigned feature_level; /* The level that the command needs: command_feature_level(). */
-    atomic_bool abandoned;  /* Set when the caller stops waiting; prevents resending. */
-    struct buffer result;   /* Output, encoded as in result.h. */
+    /* Set when the caller stops waiting. The command is then not put into a new bundle. */
+    atomic_bool abandoned;
+    struct buffer result; /* Output, encoded as in result.h. */
     /* Monotonic time at which this node learned of the commit; 0 until then. */
     atomic_uint_least64_t committed_ms;
 };
@@ -170,9 +171,10 @@ struct member_change {
     struct node_request base;
     enum member_change_kind kind;
     char name[LIMIT_NAME_BYTES + 1];
-    char peer_address[LIMIT_ADDRESS_BYTES + 1]; /* For ADD and UPDATE. "" keeps the old address. */
-    char api_address[LIMIT_ADDRESS_BYTES + 1];  /* For ADD and UPDATE. "" keeps the old address. */
-    char zone[LIMIT_NAME_BYTES + 1];            /* For ADD. "" if the node has no zone. */
+    /* The member's addresses, for ADD and UPDATE. In an UPDATE, "" keeps the old address. */
+    char peer_address[LIMIT_ADDRESS_BYTES + 1];
+    char api_address[LIMIT_ADDRESS_BYTES + 1];
+    char zone[LIMIT_NAME_BYTES + 1]; /* For ADD. "" if the node has no zone. */
     /* For ADD: the invitation with which the leader authenticates to the new node
      * (invitation_identify()), or "" to use the cluster's authority key. */
     char invitation[TLS_IDENTITY_BYTES + 1];

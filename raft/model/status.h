@@ -134,7 +134,7 @@ struct node_member {
 #define NODE_CAUSE_NEEDS_STATE 8u  /* Waiting for a state transfer from another member. */
 #define NODE_CAUSE_SLOW_DISK   16u /* A log write has been pending for over a second. */
 #define NODE_CAUSE_CLOSING     32u
-/* Waiting to be admitted, for its first state, or for the vote of a member that it replaces. */
+/* This node awaits admission, its first state, or promotion in place of a lost voter. */
 #define NODE_CAUSE_JOINING     64u
 #define NODE_CAUSE_APPLY_STUCK 128u /* The apply thread is spinning (base/os/watchdog.h). */
 #define NODE_CAUSE_LAGGING     256u /* A standby is too far behind (raft/members/lag.h). */
@@ -161,7 +161,7 @@ struct state_failure {
     char reason[ERROR_MAX_TEXT];
 };
 
-/* A copy of the consensus thread's view of the node, at most 100 ms old. */
+/* A copy of the consensus thread's view of the node; normally at most about 100 ms old. */
 struct node_status {
     char cluster_id[37]; /* UUID, or "" while forming. */
     uint64_t id;
