@@ -5,8 +5,8 @@
 
 #include "raft/protocols/roster.h"
 
-/* Fill @ids with the members that have executed view->needed_index, best donor first. Returns
- * their number. */
+/* Fill @ids with the recently heard nodes that have executed view->needed_index and need no
+ * state transfer themselves, best donor first. Returns their number. */
 unsigned donors_choose(const struct roster *roster, const struct seam_view *view, uint64_t now_ms,
                        uint64_t ids[LIMIT_MEMBERS]);
 

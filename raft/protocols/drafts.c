@@ -43,8 +43,8 @@ static bool send_frame(struct drafts *drafts, uint64_t peer, const struct frame 
 
 /* --- Adding parts on the leader --- */
 
-/* Send @parts, which start at index @from of @draft, to all members but @except. @base is the
- * version of the parts before @from. */
+/* Send @parts, which start at index @from of @draft, to all connected members but @except. @base
+ * is the version of the parts before @from. */
 static void tell_others(struct drafts *drafts, const struct draft *draft, uint64_t base,
                         uint32_t from, struct slice parts, uint64_t except)
 {

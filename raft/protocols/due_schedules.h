@@ -1,5 +1,6 @@
-/* Finds the schedules (storage/tasks) that are due, and computes their next run times. Only the
- * leader does this, because time zone data may differ between nodes. Callable from any thread. */
+/* Finds the schedules (storage/tasks) that are due, and computes the next run times to store.
+ * Only the leader does this, as time zone data may differ between nodes. Callable from any
+ * thread. */
 #ifndef HOLDFAST_RAFT_DUE_SCHEDULES_H
 #define HOLDFAST_RAFT_DUE_SCHEDULES_H
 

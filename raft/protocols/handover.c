@@ -37,8 +37,8 @@ static bool may_lead(const struct handover *handover, const struct roster_peer *
            !peer->is_in_doubt && !peer->has_diverged;
 }
 
-/* Return the recently heard voter with the highest match index, or 0. With @only_fit, consider
- * only voters that pass may_lead(). A preferred zone only breaks ties. */
+/* Return the recently heard voter with the highest match index that needs no state transfer, or
+ * 0. With @only_fit, it must also pass may_lead(). A preferred zone only breaks ties. */
 static uint64_t best_successor(const struct handover *handover, bool only_fit, uint64_t now_ms)
 {
     uint64_t best = 0;

@@ -106,7 +106,7 @@ unsigned roster_majority_ms(const struct roster *roster, uint64_t now_ms);
 uint64_t roster_unreached_ms(const struct roster *roster, const struct roster_peer *peer,
                              uint64_t now_ms);
 
-/* True if this node is the leader, or is connected to the leader in @view. */
+/* True if this node leads, or the leader in @view is in the configuration and connected. */
 bool roster_reaches_leader(struct roster *roster, const struct seam_view *view);
 /* Return the serial number of the connection to the leader, or 0 if this node is the leader. */
 uint64_t roster_leader_connection(struct roster *roster, const struct seam_view *view);

@@ -26,9 +26,9 @@
 #include "storage/tasks/look.h"
 
 #define LOOK_MS 100u
-/* After a longer stall of this node, leases are extended, as renewals may have been delayed. */
+/* If this node stalls for longer than this, leases are extended: renewals may have been delayed. */
 #define LATE_MS 250u
-/* After a longer stall, all TTLs restart, because polls may have failed. */
+/* If the stall is longer than this, all TTLs restart instead, because polls may have failed. */
 #define STALL_MS 1000u
 /* Leases that expire together are ended in batches, because writes wait while a batch executes. */
 #define STEP_LEASES 100u
@@ -131,7 +131,8 @@ static enum status follow_change(struct timekeeper *keeper, const struct change 
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-/* Add new leases from the change log. STATUS_NOT_FOUND if it no longer reaches known_revision. */
+/* Add the leases created since known_revision. Returns STATUS_NOT_FOUND if the change log was
+ * trimmed past that revision. */
 static enum status follow_changes(struct timekeeper *keeper)
 {
     uint64_t newest = keeper->view.state->revision;

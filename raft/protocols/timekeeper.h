@@ -37,8 +37,8 @@ void timekeeper_set_time(struct timekeeper *keeper, uint64_t time_ms, uint64_t n
 bool timekeeper_renew(struct timekeeper *keeper, const uint64_t *epochs, size_t n, uint64_t now_ms);
 
 /* Append the next command to be proposed to @command, or return false if there is none. The
- * command never ends a lease that was renewed before this call. If it has no effect, a later call
- * returns its work again. The consensus thread must call this at least ten times a second. */
+ * command never ends a lease that was renewed before this call. Work that a command fails to do is
+ * returned again later. The consensus thread must call this at least ten times a second. */
 bool timekeeper_take(struct timekeeper *keeper, uint64_t now_ms, struct buffer *command);
 
 /* Get the time zone that this leader lacks for a due schedule, or "". Callable from any thread. */
