@@ -1,4 +1,4 @@
-/* Tracks the age of Raft log entries, so that none stays in the log for more than a day.
+/* Tracks the age of Raft log entries, so that a running cluster removes each within a day.
  *
  * Ages are measured by the entries' timestamps. libraft removes only whole segment files, and
  * closes one at each log checkpoint, so checkpoints are taken periodically even if little is

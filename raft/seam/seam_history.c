@@ -55,9 +55,9 @@ static bool contains(const struct seam *seam, struct seam_entry entry)
     return entry.term != 0 && seam_term_of(seam, entry.index) == entry.term;
 }
 
-/* Return the newest committed entry on this node's disk. The one that an earlier process
- * remembered counts only if the log still contains it: otherwise there is nothing to protect from
- * conflicts. */
+/* Return the newest committed entry on this node's disk. options.kept, this function's result in
+ * an earlier process, counts only if the log still contains that entry: a lost entry needs no
+ * protection from conflicts. */
 struct seam_entry seam_kept(struct seam *seam)
 {
     const struct seam_entry none = {.index = 0};

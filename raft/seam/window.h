@@ -21,7 +21,7 @@
 #define WINDOW_MIN_ENTRIES  2u /* This many entries may be in flight, whatever their size. */
 #define WINDOW_TEST_ENTRIES 8u
 #define WINDOW_MAX_ENTRIES  1024u
-#define WINDOW_SILENT_MS    1000u /* After a longer silence, a member gets only empty messages. */
+#define WINDOW_SILENT_MS    1000u /* A member silent for longer gets only empty messages. */
 
 enum window_state {
     WINDOW_OPEN,
@@ -49,7 +49,7 @@ void window_respond(struct window *window, const struct raft_append_entries_resu
 
 bool window_is_silent(const struct window *window, uint64_t now_ms);
 
-/* True if the member will have the entry at @index by the time a message sent now arrives. */
+/* True if a message sent now would reach the member after the entry at @index, barring losses. */
 bool window_has_sent(const struct window *window, uint64_t index);
 
 /* Reduce @append to what may be sent now. @sent_term is the term of the entry at sent_index, or 0
