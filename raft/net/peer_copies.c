@@ -42,8 +42,8 @@ enum status peer_check_copy(struct member *member, const struct frame_hello *hel
     }
     member->copy_called_ms = now_ms;
     member->copy_origin = *origin;
-    /* Record the copy for warnings already at half of PROOF_MS. It exits at its first
-     * PEER_IS_COPY refusal by any member, so the other members would otherwise never warn of it. */
+    /* Record the copy for warnings after only half of PROOF_MS. The copy exits as soon as any
+     * member refuses it with PEER_IS_COPY, so the other members might otherwise never warn. */
     if (member->heard_ms >= member->copy_since_ms + PROOF_MS / 2) {
         member->copy_refused_ms = now_ms;
     }

@@ -292,7 +292,8 @@ static void give_away(struct guest *guest, const struct frame_hello *hello)
     struct tls_socket socket;
 
     welcome(guest, hello);
-    /* Detaching loses no input, because the member sends nothing until it receives WELCOME. */
+    /* Detaching loses no input: the member sends nothing more before it receives WELCOME, and
+     * the channel has not read since WELCOME was sent. */
     if (channel_detach(guest->channel, &socket) != STATUS_OK) {
         drop_guest(guest, false);
         return;

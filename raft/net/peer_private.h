@@ -53,7 +53,7 @@ struct peers {
     struct sockaddr_storage listened; /* The listener's address. */
     uv_timer_t timer;
     uv_check_t turn;
-    unsigned handles;    /* How many of listener, timer and check are not closed yet. */
+    unsigned handles;    /* How many of @listener, @timer and @turn are not closed yet. */
     unsigned handshakes; /* TLS handshakes that may still start in this loop iteration. */
     uint64_t replace_at_ms;
     struct queue guests;
