@@ -10,11 +10,12 @@
 #include "base/core/error.h"
 #include "raft/model/identity.h"
 
-/* How to handle a bad end of the log that a crash cannot explain. */
+/* How to handle a bad end of the log, other than a torn write. LOG_END_DAMAGED always fails, and
+ * LOG_END_HOLE fails unless the policy is LOG_END_DOUBT. */
 enum log_end_policy {
-    /* Fail, unless only the last batch is bad. Used if the feature level does not support doubt. */
+    /* Fail on LOG_END_TRUNCATED, otherwise warn. Used if the feature level lacks doubt. */
     LOG_END_REFUSE,
-    LOG_END_WARN, /* Only warn: a sole voter has no other node to get the entries from. */
+    LOG_END_WARN, /* Warn: a sole voter has no other node to get the entries from. */
     LOG_END_DOUBT,
 };
 

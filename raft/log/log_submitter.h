@@ -4,8 +4,8 @@
  * timestamp must be updated, which happens once per clock tick (usually 4 ms). libraft then retries
  * on libuv's pool, which costs four more wake-ups. Updating the timestamp takes microseconds, but
  * may wait for the file system's journal, and the consensus thread would miss heartbeats while a
- * disk hangs. So a dedicated thread submits these writes, and libraft receives their completion
- * events as usual.
+ * disk hangs. So a dedicated thread submits the first write of each tick, without RWF_NOWAIT.
+ * libraft receives the completion events as usual.
  *
  * Closing: when a segment is full, libraft destroys its AIO context (io_destroy()), which takes
  * tens of milliseconds. Each such call runs on a new thread.

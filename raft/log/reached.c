@@ -46,7 +46,7 @@ struct reached {
     bool is_working;
 
     pthread_mutex_t mutex; /* Guards the fields below; held while the file is written. */
-    uint64_t wanted;       /* The index to persist. Only the consensus thread changes it. */
+    uint64_t wanted;       /* The index to persist. Its only writer, the loop, reads it unlocked. */
     uint64_t stored;
     struct error failure;
 };

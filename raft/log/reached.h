@@ -36,8 +36,8 @@ struct reached_options {
     void (*on_failure)(void *data, const struct error *error);
 };
 
-/* Only the consensus thread may call the functions below. The index is not raised until
- * reached_begin() is called. */
+/* While the event loop runs, only its thread may call the functions below. The index is not
+ * raised until reached_begin() is called. */
 struct reached *reached_open(const struct reached_options *options);
 /* Call only after the event loop has stopped. Accepts NULL. */
 void reached_close(struct reached *reached);
