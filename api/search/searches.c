@@ -1,5 +1,5 @@
 /* Runs the searches of one api thread. Each loop iteration gives one search a short time slice, in
- * a new view, so other requests wait for at most one slice.
+ * a new view, so other requests are served between any two slices.
  *
  * If the state exceeds memory, a search reads its items in batches. Unless a batch was read
  * recently, a background thread (warmer.h) first loads it into the page cache. This is called

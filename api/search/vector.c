@@ -7,7 +7,8 @@
 #include "base/core/check.h"
 #include "storage/json/jsonwalk.h"
 
-/* The query's largest integer. A dot product with signed bytes then fits in an int32_t. */
+/* The query is scaled to integers up to this magnitude, so that its dot product with signed
+ * bytes fits in an int32_t. */
 #define INTEGER_PEAK 4095
 /* Maximum number of four-character base64 groups in a vector. */
 #define MOST_GROUPS   ((VECTOR_DIMENSIONS + 2) / 3)
