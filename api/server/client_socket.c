@@ -264,7 +264,7 @@ static void join_queue(struct client_socket *socket)
     (void)uv_read_stop((uv_stream_t *)&socket->tcp); /* Cannot fail. */
     queue_push(socket->has_begun ? &shared->continuing : &shared->beginning, &socket->queued);
     socket->is_queued = true;
-    CHECK(uv_idle_start(&shared->turn, on_turn) == 0); /* The handle may already be active. */
+    CHECK(uv_idle_start(&shared->turn, on_turn) == 0); /* Harmless if already started. */
 }
 
 static void leave_queue(struct client_socket *socket)

@@ -61,7 +61,7 @@ void client_sockets_close(struct client_sockets *sockets);
 
 struct client_socket {
     struct client_sockets *shared;
-    /* Private. */
+    /* Private, except that the owner may get the peer's address from @tcp. */
     uv_tcp_t tcp;
     uv_write_t write;
     uv_shutdown_t shutdown;
@@ -108,8 +108,8 @@ static inline const struct buffer *client_socket_sending(const struct client_soc
 /* The number of queued bytes that the kernel has not accepted yet. */
 size_t client_socket_unsent(const struct client_socket *socket);
 
-/* Limit the cost of a slow client: the kernel buffers at most @unsent_bytes, and drops the
- * connection if data stays unacknowledged for @unacknowledged_ms. */
+/* Limit the cost of a slow client: the kernel buffers only about @unsent_bytes of unsent data,
+ * and drops the connection if data stays unacknowledged for @unacknowledged_ms. */
 void client_socket_limit(struct client_socket *socket, int unsent_bytes,
                          unsigned unacknowledged_ms);
 

@@ -3,7 +3,7 @@
  * 1. connection_answer() appends a response to the connection's buffer, c->out.
  * 2. connections_flush() passes c->out to the socket at the end of the loop iteration.
  * 3. If the body comes from a body_source, its next piece is read once the previous one was sent.
- *    All such bodies together get BODIES_NS per iteration, so that they do not delay requests. */
+ *    Except at shutdown, such bodies share BODIES_NS per iteration, to avoid delaying requests. */
 #include "api/access/cors.h"
 #include "api/metrics/metrics.h"
 #include "api/server/connection_private.h"
