@@ -22,7 +22,7 @@
 #include "base/core/memory.h"
 #include "storage/state/change.h"
 
-/* Maximum revisions scanned per piece of the body. Without a limit, a filter that matches
+/* Maximum revisions scanned per write_news() call. Without a limit, a filter that matches
  * nothing could scan millions at once. */
 #define MOST_REVISIONS 2000u
 /* This many changes count as one additional revision toward MOST_REVISIONS. */

@@ -22,7 +22,7 @@
 
 /* Maximum size of the parts in one frame. A single part may exceed it. */
 #define FRAME_BYTES (8u << 10)
-/* Maximum lookups per piece of the body, so that other clients are served in between. */
+/* Maximum step() calls per draft_follower_write() call, so that other clients are not starved. */
 #define MOST_STEPS 1000u
 
 /* How much of a draft the client has. */
@@ -81,7 +81,8 @@ static void on_task_news(struct watch *watch, const struct watch_news *news)
 {
     struct shown_draft *shown = CONTAINER_OF(watch, struct shown_draft, watch);
 
-    if (news->cause == WATCH_CHANGE) { /* The stream's own watch handles other causes. */
+    /* Ignore other causes here, because the event stream's own watch handles them. */
+    if (news->cause == WATCH_CHANGE) {
         queue_remove(&shown->link);
         queue_push(&shown->follower->unchecked, &shown->link);
         live_body_resume(shown->body);

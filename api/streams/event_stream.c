@@ -2,16 +2,17 @@
  * it is appended. An initial read confirms that this node is up to date; after that, the stream
  * follows the local state.
  *
- * Each event stores the number of its predecessor, and numbers are never reused. So if the next
- * event's predecessor is not the last event sent, the session's log was rewound, trimmed or
+ * Each event stores the number of its predecessor, and a session never reuses a number. So if the
+ * next event's predecessor is not the last event sent, the session's log was rewound, trimmed or
  * restored in between. A "rewind" frame then gives the number after which the client must drop its
  * events.
  *
- * The body ends, so that the client reconnects, in these cases:
- * - A partly sent event, or its session, is removed. The client discards the incomplete frame.
+ * Besides the cases in live_body.h, the body ends, so that the client reconnects, if:
+ * - The session or a partly sent event is removed. The client discards an incomplete frame.
  * - The namespace is deleted or replaced. No rewind is sent, because the client may find the same
  *   log in another cluster.
- * - The change log no longer has the records that list the changed tasks. */
+ * - The change log no longer has the records that list the changed tasks.
+ * - The watch reports lost changes or a stalled node, or the state cannot be read. */
 #include <stdlib.h>
 
 #include "api/access/scope.h"
@@ -44,7 +45,7 @@ struct event_stream {
     struct buffer user_id; /* The user who must own the session; empty if any owner is allowed. */
 };
 
-/* The state of the event scan for one piece of the body. */
+/* The state of the event scan in one write_events() call. */
 struct event_scan {
     struct event_stream *stream;
     bool has_event;
@@ -98,7 +99,7 @@ static void end_event(struct event_stream *stream, const struct event_row *row)
     draft_follower_forget(&stream->drafts, row->id);
 }
 
-/* Returns false if some of the event's data is left for the next piece. */
+/* Returns false if the output buffer is full before all of the event's data is written. */
 static bool write_event(struct event_stream *stream, const struct event_row *row)
 {
     if (stream->begun == 0) {

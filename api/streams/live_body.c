@@ -160,7 +160,7 @@ static enum body_progress read_body(struct body_source *source, size_t size, str
 
     if (body->thread->is_draining || body->is_ended) {
         buffer_close(&rest);
-        return BODY_END; /* Clients discard an incomplete frame. */
+        return BODY_END; /* Safe even in mid-frame: clients discard an incomplete frame. */
     }
     body->bytes = bytes;
     body->end = before + size;

@@ -37,7 +37,7 @@ struct live_body {
     bool is_quiet;
     /* Set by write() to request another call, even though the piece is not full. */
     bool has_more;
-    /* Private. */
+    /* Private, except that the owner may read @thread. */
     struct body_source source;
     struct api_thread *thread;
     struct deadline alive;

@@ -8,8 +8,9 @@
 
 /* Maximum size of follower->ids. Further ids are reread from the change log, which is slower. */
 #define MOST_IDS_BYTES 4096u
-/* Maximum records, changes and tasks scanned per piece of the body, so that other clients are
- * served in between. */
+/* Maximum tasks, change log records and changes scanned per task_follower_write() call, so that
+ * other clients are not starved. The search for the newest task and the ids in follower->ids do not
+ * count. */
 #define MOST_STEPS 2000u
 
 /* The state of one call of task_follower_write(). */
@@ -62,7 +63,7 @@ static void write_row(const struct pass *pass, const struct task_row *row)
     buffer_close(&frame);
 }
 
-/* --- The initial tasks --- */
+/* --- Sending the newest and the unfinished tasks when the stream opens --- */
 
 static bool take_unfinished(void *data, const struct task_row *row)
 {
@@ -102,8 +103,8 @@ static enum status write_newest(struct pass *pass)
     return status;
 }
 
-/* Send the initial tasks. This may take several calls, each with its own view; a task that
- * changes in between is noted and sent afterwards. */
+/* Send the unfinished tasks, if requested, and then the newest task. This may take several
+ * calls, each with its own view; a task that changes in between is noted and sent afterwards. */
 static enum status write_first(struct pass *pass)
 {
     const struct task_filter filter = {.session_id = pass->session->id, .order = ORDER_ASC};

@@ -11,7 +11,7 @@ struct task_follower { /* Must be zero-initialized. */
     /* Set by the owner. */
     bool wants_unfinished;
     /* Private. */
-    bool has_begun;        /* The initial tasks were sent. */
+    bool has_begun;        /* The newest and (if wanted) the unfinished tasks were sent. */
     struct buffer cursor;  /* Until @has_begun: the position in the list of the session's tasks. */
     struct buffer ids;     /* Ids of changed tasks to send, each preceded by a length byte. */
     uint64_t ids_revision; /* The revision of the most recently noted change. */
