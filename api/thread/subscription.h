@@ -3,7 +3,7 @@
  *
  * When a newer revision becomes visible, the apply thread posts a single message to the api thread,
  * however many subscribers wait. At most one such message is pending. Subscribers are called in the
- * order in which they began to wait, a limited number per loop iteration, so that other requests
+ * order in which they become ready, a limited number per loop iteration, so that other requests
  * are served in between.
  *
  * Only the owning api thread may call these functions. */
@@ -19,7 +19,7 @@ struct subscriber {
      * changed. Called from the event loop, also at shutdown (api_thread.is_draining). It may cancel
      * any subscriber. */
     void (*on_change)(struct subscriber *subscriber);
-    /* Private. */
+    /* Private, except that the owner may read @is_waiting. */
     struct link link;
     bool is_waiting;
 };

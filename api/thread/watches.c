@@ -266,7 +266,8 @@ static void on_revision(struct subscriber *subscriber)
     struct view *view = thread->is_draining ? NULL : reads_view_begin(thread->reads);
 
     if (view == NULL) {
-        tell_all(watches, WATCH_LOST); /* The on_look() timer renews the subscription. */
+        /* Give up without waiting for the next revision; the on_look() timer resubscribes. */
+        tell_all(watches, WATCH_LOST);
         return;
     }
     for (unsigned n = 0; n < MOST_STEPS && watches->seen < view->state->revision; n++) {
@@ -343,7 +344,8 @@ void watches_free(struct watches *watches)
 {
     CHECK(watches->tree == NULL);
     watches_detach(watches);
-    mailbox_drain(&watches->thread->mailbox); /* The draft table may have posted a message. */
+    /* The draft table may have posted watches->drafts.message; deliver it before freeing it. */
+    mailbox_drain(&watches->thread->mailbox);
     buffer_close(&watches->resource);
     free(watches);
 }

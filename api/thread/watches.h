@@ -1,6 +1,6 @@
 /* Notifies the event streams, change feeds and waiting requests of one api thread of the changes
  * that concern them. A single subscriber reads the change log, and looks up the matching watches by
- * name. So the cost of a write does not depend on the number of idle watches.
+ * name. So a typical write does not have to visit the watches that it does not match.
  *
  * Only the owning api thread may call these functions. */
 #ifndef HOLDFAST_API_WATCHES_H
