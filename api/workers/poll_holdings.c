@@ -76,7 +76,9 @@ static void on_turn(struct subscriber *subscriber)
     bool must_stop;
 
     if (view == NULL) {
-        return; /* At shutdown or without a view, on_change() in polls.c ends all waiting polls. */
+        /* Leave the poll waiting. on_change() in polls.c ends all waiting polls at shutdown, or
+         * if it cannot open a view either. */
+        return;
     }
     must_stop = !are_current(view, holdings);
     reads_view_end(thread->reads);

@@ -469,7 +469,7 @@ static void serve_agent(struct polls *polls, struct view *view, struct polled_ag
     if (look_ready(view, agent->namespace_id, id_of(agent), agent->resumed_ms,
                    (poll_turn_taken(&turn) + wanted) * (n_members > 0 ? n_members : 1),
                    &ready) != STATUS_OK) {
-        return; /* The store has reported the damage. */
+        return; /* The lookup failed, and the store has reported the damage. */
     }
     await_next_start(agent, view, ready.next_start_ms);
     n_own = count_own(agent, &turn, &ready);

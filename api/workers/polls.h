@@ -55,7 +55,7 @@ void poll_go(struct request *request);
 void poll_answer_nothing(struct request *request);
 
 /* The on_written callback of a poll. Returns true, and consumes @response, if the poll got
- * nothing (another instance took the task) and now waits again. */
+ * nothing (for example, another instance took the task) and now waits again. */
 bool polls_take_back(struct request *request, struct response *response);
 
 #endif

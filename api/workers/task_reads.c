@@ -1,4 +1,4 @@
-/* Reading and listing tasks. A GET with wait_ms waits until the task has ended. */
+/* Reading and listing tasks. A GET with wait_ms waits up to that long for the task to end. */
 #include <stdlib.h>
 
 #include "api/access/access.h"
