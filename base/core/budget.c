@@ -7,11 +7,11 @@
  * would put that table in a thread's heap, which never returns the memory to the system. */
 #define MOST_KEPT_BYTES  (24u << 20)
 #define LEAST_KEPT_BYTES (1u << 20)
-/* Smaller flushes would rewrite the same B-tree pages more often. */
+/* Minimum flush limits. Smaller flushes would rewrite the same B-tree pages more often. */
 #define LEAST_FLUSH_BYTES (48U << 20)
 #define LEAST_FLUSH_PAGES (LIMIT_FLUSH_PAGES / 4)
-/* A compromise: smaller checkpoints force more flushes, and larger ones need more memory,
- * because libraft keeps the log entries of two checkpoint intervals. */
+/* The minimum log size per checkpoint. A smaller value would force more flushes. A larger one
+ * would need more memory, because libraft keeps the log entries of two checkpoint intervals. */
 #define LEAST_CHECKPOINT_BYTES (16U << 20)
 
 /* Interpolate linearly from @least at BUDGET_LEAST_BYTES to @most at BUDGET_FULL_BYTES. */

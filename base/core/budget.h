@@ -1,6 +1,6 @@
 /* Memory limits for a node's queues and buffers, scaled to the memory available.
  *
- * Only limits that cause a delay or a 503 are scaled, and each always fits the largest request. A
+ * A lower limit can only delay a request or cause a 503, and the largest request always fits. A
  * command's result never depends on the budget, because every node must execute every committed
  * entry. Pure functions, callable from any thread. */
 #ifndef HOLDFAST_BASE_BUDGET_H
