@@ -15,7 +15,7 @@ static void on_readable(uv_poll_t *poll, int status, int events);
 
 static void watch(struct acceptor *acceptor)
 {
-    /* Fails only if the handle is closing. */
+    /* Cannot fail: the handle is not closing, and no other handle polls this descriptor. */
     CHECK(uv_poll_start(&acceptor->poll, UV_READABLE, on_readable) == 0);
 }
 

@@ -158,7 +158,7 @@ static void name_key(struct authority_key *key)
     int size = i2d_PUBKEY(key->key, &public);
 
     CHECK(size > 0);
-    (void)SHA256(public, (size_t)size, hash); /* Returns @hash. */
+    (void)SHA256(public, (size_t)size, hash); /* The result is only a pointer to @hash. */
     OPENSSL_free(public);
     hex_text(hash, AUTHORITY_ID_BYTES / 2, key->id);
     CHECK(EVP_PKEY_get_bn_param(key->key, OSSL_PKEY_PARAM_PRIV_KEY, &number) == 1);

@@ -1,9 +1,9 @@
 /* A cluster's authority: the private keys that all members share in the file authority.pem. Any one
  * of the keys is enough to act as a node, and to serve clients as the cluster.
  *
- * The first key signs server certificates and authenticates outgoing peer connections. The others
- * are accepted too, so keys can be rotated without downtime. An authority is immutable and
- * reference-counted, and any thread may use it. */
+ * The first key signs server certificates. Outgoing peer connections try the keys in order, and
+ * incoming ones may use any key, so keys can be rotated without downtime. An authority is immutable
+ * and reference-counted, and any thread may use it. */
 #ifndef HOLDFAST_BASE_AUTHORITY_H
 #define HOLDFAST_BASE_AUTHORITY_H
 

@@ -25,7 +25,7 @@ struct authority_file {
     pthread_mutex_t mutex;
     struct authority *authority; /* NULL until the file has been loaded. */
     atomic_uint version;
-    /* Used only by the thread that reloads the file. */
+    /* Not guarded by @mutex: between open and close, only authority_file_look() uses these. */
     struct buffer text; /* File contents at the last successful load. */
     bool is_told;       /* The current failure to reload has been logged. */
 };

@@ -11,7 +11,8 @@
 struct authority_file;
 
 /* Load the file at @path; a missing file is not an error. Returns STATUS_INVALID if it is not a
- * valid authority.pem, and STATUS_PERMISSION or STATUS_IO if it cannot be read. */
+ * valid authority.pem, STATUS_TOO_LARGE if it exceeds 64 KiB, and STATUS_PERMISSION or STATUS_IO if
+ * it cannot be read. */
 MUST_USE enum status authority_file_open(const char *path, struct authority_file **file,
                                          struct error *error);
 void authority_file_close(struct authority_file *file); /* Accepts NULL. */

@@ -8,8 +8,8 @@
 #include "base/core/buffer.h"
 #include "base/core/error.h"
 
-/* Returns the path of the host's CA file. That is @built_in, a library's default path, unless
- * this file is missing and one exists at another distribution's path. */
+/* Returns the path of the host's CA file: @built_in (a library's default path) if it exists,
+ * else the first existing path that other distributions use, else @built_in. */
 const char *ca_store_find(const char *built_in);
 
 /* Like ca_store_find(), for OpenSSL's default path. SSL_CERT_FILE overrides the result. */

@@ -127,7 +127,7 @@ static void sum(struct slice bytes, uint8_t check[CHECK_BYTES])
 {
     uint8_t hash[SHA256_DIGEST_LENGTH];
 
-    (void)SHA256(bytes.data, bytes.size, hash); /* Returns @hash. */
+    (void)SHA256(bytes.data, bytes.size, hash); /* The result is only a pointer to @hash. */
     memcpy(check, hash, CHECK_BYTES);
 }
 

@@ -19,7 +19,7 @@
 struct invitation {
     char name[LIMIT_NAME_BYTES + 1]; /* Name of the invited node. */
     uint64_t ends_s;                 /* Expiry time, in seconds since 1970. */
-    /* Private. */
+    /* Private, except that the caller uses @secret as the TLS pre-shared key. */
     char key[AUTHORITY_ID_BYTES + 1];
     uint8_t secret[TLS_SECRET_BYTES];
 };

@@ -102,7 +102,8 @@ static struct slice find_lead(struct slice before)
         start--;
     }
     lead = slice_from(before, start);
-    (void)take_string(&lead, "\xef\xbb\xbf"); /* Concatenated files may each have a BOM. */
+    /* Skip a byte-order mark, with which each of several concatenated files may begin. */
+    (void)take_string(&lead, "\xef\xbb\xbf");
     skip_space(&lead);
     return lead;
 }

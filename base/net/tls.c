@@ -24,7 +24,7 @@ struct tls {
     /* The caller's input and output, valid only during a call. */
     struct slice received;
     struct buffer *wire;
-    /* Used only for connections between nodes. */
+    /* The pre-shared key and key updates, which only connections between nodes need. */
     tls_find_secret_cb find;
     char identity[TLS_IDENTITY_BYTES + 1];
     uint8_t secret[TLS_SECRET_BYTES];
@@ -160,10 +160,11 @@ static SSL_CTX *new_context(const SSL_METHOD *of, int version)
     CHECK(context != NULL);
     CHECK(SSL_CTX_set_min_proto_version(context, version) == 1);
     CHECK(SSL_CTX_set_num_tickets(context, 0) == 1);
-    (void)SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF); /* Returns the old mode. */
-    (void)SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);         /* Returns the new mode. */
-    (void)SSL_CTX_set_options(context, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION |
-                                           SSL_OP_NO_COMPRESSION); /* Returns the new options. */
+    /* These three setters return only the old or new settings, not an error code. */
+    (void)SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+    (void)SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
+    (void)SSL_CTX_set_options(context,
+                              SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
     return context;
 }
 
