@@ -1,8 +1,8 @@
 /* Computes when a cron expression fires in a time zone. Any thread may call these functions.
  *
  * Clock changes are handled as in cron: a skipped local time fires right after the change, and a
- * repeated one fires once. But if the hour field begins with "*", a skipped time does not fire, and
- * a repeated one fires twice. */
+ * repeated one fires once. But if the hour field begins with "*", "?" or "/", a skipped time does
+ * not fire, and a repeated one fires twice. */
 #ifndef HOLDFAST_BASE_CRON_H
 #define HOLDFAST_BASE_CRON_H
 

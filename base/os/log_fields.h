@@ -47,7 +47,8 @@ void log_fields_add_number(struct log_fields *fields, const char *name, uint64_t
  * %d, %u, %x or %%. */
 void log_fields_add_formatted(struct log_fields *fields, const char *format, va_list args);
 
-/* Returns @format without its "{name}" marks, for printf(): a copy in @plain, or @format itself. */
+/* Returns @format without its "{name}" marks, for printf(): a copy in @plain, or @format itself.
+ * A format that is too long for @plain keeps its marks. */
 const char *log_fields_plain_format(const char *format, char plain[LOG_FORMAT_BYTES]);
 
 #endif

@@ -2,7 +2,7 @@
  * without making progress. Waiting uses no CPU time, so a slow disk or a stopped process never
  * triggers the watchdog.
  *
- * There is one watchdog per process. Until it is started, the other calls have no effect. */
+ * There is one watchdog per process. Threads may register before it starts checking them. */
 #ifndef HOLDFAST_BASE_WATCHDOG_H
 #define HOLDFAST_BASE_WATCHDOG_H
 

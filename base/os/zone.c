@@ -69,7 +69,7 @@ static bool take_block(struct wire_reader *reader, size_t time_bytes, struct zon
     size_t counts[COUNTS];
 
     *version = wire_get_u8(reader);
-    (void)wire_get_raw(reader, 15); /* Unused. */
+    (void)wire_get_raw(reader, 15); /* Skip the header's unused bytes. */
     for (size_t i = 0; i < COUNTS; i++) {
         /* TZif is big-endian, but wire_get_u32() reads little-endian. */
         counts[i] = __builtin_bswap32(wire_get_u32(reader));
@@ -80,7 +80,7 @@ static bool take_block(struct wire_reader *reader, size_t time_bytes, struct zon
     zone->type_of = wire_get_raw(reader, counts[TRANSITIONS]).data;
     zone->types = wire_get_raw(reader, counts[TYPES] * TYPE_BYTES).data;
     (void)wire_get_raw(reader, counts[CHARACTERS] + counts[LEAPS] * (time_bytes + 4) +
-                                   counts[STANDARD_MARKS] + counts[UT_MARKS]); /* Not needed. */
+                                   counts[STANDARD_MARKS] + counts[UT_MARKS]); /* Skip the rest. */
     return !reader->failed && slice_equals_string(magic, "TZif") &&
            is_consistent(zone, counts[TYPES]);
 }
