@@ -1,7 +1,7 @@
 /* Parser for cron expressions: the five fields of crontab(5), the extensions of Quartz, Spring,
- * EventBridge and Jenkins, and intervals such as "@every 90s". An expression is rejected if it
- * could come from programs that interpret it differently. base/os/cron.h computes the matching
- * times. Pure functions. */
+ * EventBridge and Jenkins, and intervals such as "@every 90s". Five fields are read as in crontab.
+ * With more fields, a day of the week is rejected if these programs would interpret it differently.
+ * base/os/cron.h computes the matching times. Pure functions. */
 #ifndef HOLDFAST_BASE_CRON_EXPRESSION_H
 #define HOLDFAST_BASE_CRON_EXPRESSION_H
 

@@ -58,7 +58,8 @@ static void take_fraction(struct cron_parser *parser, struct slice *text, unsign
     }
 }
 
-/* For compatibility, a trailing number without a unit is ignored: "1h30" means one hour. */
+/* For compatibility, a trailing number without a unit is ignored: "1h30" means one hour. It is
+ * an error if the number stands alone, or if the expression uses extended syntax. */
 static enum status end_without_unit(struct cron_parser *parser, struct slice rest, unsigned number)
 {
     if (rest.size > 0 || parser->cron->every_ms == 0 || parser->cron->is_extended) {

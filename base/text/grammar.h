@@ -14,7 +14,7 @@ bool grammar_is_namespace(struct slice name);
 /* A session or event id: 1 to 128 characters from A-Z, a-z, 0-9 and "._:@-". */
 bool grammar_is_id(struct slice id);
 
-/* agent_id and user_id: 1 to 128 bytes of UTF-8 without control characters. */
+/* A label, such as a session's user_id: 1 to 128 bytes of UTF-8 without control characters. */
 bool grammar_is_label(struct slice label);
 
 /* True for "." and "..", which cannot be URL path segments. The API rejects them as new ids, but

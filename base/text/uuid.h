@@ -9,10 +9,10 @@
 #define UUID_RAW_BYTES  16
 #define UUID_TEXT_BYTES 36
 
-/* Version 4: random. */
+/* Make a random (version 4) UUID. */
 void uuid_make(char text[UUID_TEXT_BYTES + 1]);
 
-/* Version 7: sorts by the creation time @now_ms. */
+/* Make a version 7 UUID, which sorts by its creation time @now_ms. */
 void uuid_make_ordered(uint64_t now_ms, char text[UUID_TEXT_BYTES + 1]);
 
 /* Set the bits of @version and of the variant in @bytes, and write them as text. */
