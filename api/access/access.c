@@ -233,7 +233,7 @@ void access_grant(const struct request *request, struct access_grant *grant)
         .ns_size = (uint8_t)request->ns.size,
     };
     if (grant->has_token) {
-        (void)SHA256(token.data, token.size, grant->token_hash); /* Returns the hash pointer. */
+        (void)SHA256(token.data, token.size, grant->token_hash); /* Returns grant->token_hash. */
     } else if (is_user) {
         name_issuer(request, grant);
     }

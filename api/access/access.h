@@ -36,15 +36,15 @@ void access_grant(const struct request *request, struct access_grant *grant);
 /* True if the current tokens and issuers still allow what @grant allowed. */
 MUST_USE bool access_lasts(struct api_thread *thread, const struct access_grant *grant);
 /* Call @handler if the request is authorized, or else respond with an error. A token may have
- * just been created on another node, so before rejecting one, wait until this node is up to date
- * (key_wait.h) and check again. If the leader cannot confirm that, the local state decides. */
+ * just been created on another node, so before rejecting one, wait as a read would (key_wait.h)
+ * and check again. With consistency=stale, or if the wait fails, the local state decides. */
 void access_call(struct request *request, struct route_handler handler);
 
 /* GET /v1/whoami. */
 void whoami_get(struct request *request);
 
-/* Audited requests are admin writes (such as to members, tokens and namespaces), backup reads,
- * and all 401s and 403s. access_audit() writes the log line; @address is the client's address. */
+/* True for admin writes (except import batches), backup requests (except another node's continued
+ * download), 401s and 403s. access_audit() writes the log line; @address is the client's. */
 bool access_is_audited(const struct request *request, const struct response *response);
 void access_audit(const struct request *request, const struct response *response,
                   const char *address);

@@ -66,7 +66,7 @@ static enum status find_token(const struct request *request, struct view *view, 
     struct token_row row;
     enum status status;
 
-    (void)SHA256(token.data, token.size, hash); /* Only returns @hash. */
+    (void)SHA256(token.data, token.size, hash); /* SHA256() just returns @hash. */
     status = recent_tokens_find(&request->thread->recent_tokens, view, hash, &row);
     if (status == STATUS_NOT_FOUND && is_of_node(request, token)) {
         row = (struct token_row){.name = slice_of_string(CALLER_NODE),

@@ -2,7 +2,7 @@
  *
  * A browser sends a form or a bodyless POST to any server without a preflight, and only hides the
  * response from the page. Such requests are recognized by Sec-Fetch-Site, which browsers send over
- * HTTPS and to localhost, or else by Origin. Clients other than browsers send neither header. */
+ * HTTPS and to localhost, or else by Origin. Other clients normally send neither header. */
 #ifndef HOLDFAST_API_FOREIGN_PAGES_H
 #define HOLDFAST_API_FOREIGN_PAGES_H
 

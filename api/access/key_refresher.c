@@ -41,7 +41,7 @@ struct source {
     struct buffer url;
     uint64_t created_at_ms;
     uint64_t revision;
-    uint64_t listed_at; /* Differs from refresher->revision if the issuer or its URL is gone. */
+    uint64_t listed_at; /* refresher->revision when the issuer last had a keys_url. */
     uint64_t allowed_ms;
     uint64_t due_ms;
     uint64_t quiet_until_ms;
@@ -72,7 +72,9 @@ struct key_refresher {
     uv_timer_t timer;
     uint64_t revision; /* Revision of the last issuer change that @sources reflects. */
     unsigned n_jobs;
-    pthread_mutex_t mutex; /* Held to modify the sources, and to read them from other threads. */
+    /* Guards @headers, @sources and each source. The refresher's own thread does not lock to
+     * read fields that no other thread writes. */
+    pthread_mutex_t mutex;
     struct queue sources;
     /* Counts signature failures by hash of the JWT header. Tokens signed with a new key share
      * their header, so a repeated header triggers a fetch sooner than random ones do. */
@@ -412,7 +414,8 @@ static struct source *take_due(struct key_refresher *refresher)
 
 static void start_due_jobs(struct key_refresher *refresher, struct view *view)
 {
-    enum status status = list_sources(refresher, view); /* The store reports corruption itself. */
+    /* If listing fails, start no jobs. The store reports corruption itself. */
+    enum status status = list_sources(refresher, view);
     struct source *source;
 
     while (status == STATUS_OK && refresher->n_jobs < MAX_JOBS &&

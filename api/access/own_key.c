@@ -38,7 +38,9 @@ static bool stays_as_sent(const struct request *request, struct slice key)
         return key.size == 0;
     }
     if (!grammar_is_hashed_key(key) || request->right == RIGHT_ADMIN) {
-        return true; /* An admin's key needs no hashing: admins may see all stored responses. */
+        /* Keep a key that cannot collide with a hashed one, or any key on an admin route: admins
+         * may see all stored responses. */
+        return true;
     }
     view = reads_view_begin(request->thread->reads);
     if (view == NULL) {
@@ -59,7 +61,7 @@ static struct slice hash_with_caller(const struct request *request, struct slice
     buffer_append(&owned, request->caller, request->caller_size);
     buffer_append_byte(&owned, 0);
     buffer_append_slice(&owned, key);
-    (void)SHA256(owned.data, owned.size, hash); /* Only returns @hash. */
+    (void)SHA256(owned.data, owned.size, hash); /* SHA256() just returns @hash. */
     buffer_close(&owned);
     hex_text(hash, sizeof hash, text);
     return arena_copy(arena, slice_of_string(text));
@@ -78,7 +80,7 @@ static bool orders_keys(struct api_thread *thread)
     }
     view = reads_view_begin(thread->reads);
     if (view == NULL) {
-        return false; /* Already logged. If this guess is wrong, execution rejects the command. */
+        return false; /* Error already logged. Execution rejects a wrongly built command. */
     }
     if (feature_level_read(view->txn, &level) != STATUS_OK) {
         level = FEATURE_LEVEL_FIRST; /* Execution rejects the command if this guess is wrong. */
