@@ -28,7 +28,7 @@ struct certificate_files {
     pthread_t thread;
     pthread_mutex_t mutex;
     pthread_cond_t condition;
-    /* Guarded by the mutex: */
+    /* Guarded by the mutex, except that the closing thread reads @is_closing without it: */
     bool is_closing;
     struct certificate *certificate;
     char why[ERROR_MAX_TEXT]; /* Why the files on disk are unusable; "" if they are valid. */

@@ -15,7 +15,7 @@ struct certificate_files_options {
 };
 
 /* Check that both files are readable and that the key matches the certificate. Fails with
- * STATUS_INVALID, STATUS_PERMISSION, STATUS_NOT_FOUND or STATUS_IO; @error names the file. */
+ * STATUS_INVALID or an error of saved_text_read(); @error names the file. */
 MUST_USE enum status certificate_files_check(const char *certificate, const char *key,
                                              struct error *error);
 
@@ -27,7 +27,7 @@ void certificate_files_close(struct certificate_files *files); /* Accepts NULL. 
 /* Return the last valid certificate with its key. The caller must release it. Any thread. */
 struct certificate *certificate_files_get(struct certificate_files *files);
 
-/* True if the files currently on disk are unusable, with the reason in @why. Any thread. */
+/* True if the last two attempts to reload the files failed; @why gets the reason. Any thread. */
 bool certificate_files_is_unusable(struct certificate_files *files, char why[ERROR_MAX_TEXT]);
 
 #endif

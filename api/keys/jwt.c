@@ -56,7 +56,7 @@ static enum status read_object(struct slice part, const char *what, json_t **obj
     status = outline_parse_all(buffer_slice(&json), NULL, object, error);
     buffer_close(&json);
     if (status != STATUS_OK) {
-        /* Return @status instead: error_prefix() returns STATUS_IO if @error is NULL. */
+        /* Ignore the result of error_prefix(), which is STATUS_IO if @error is NULL. */
         (void)error_prefix(error, "its %s", what);
         return status;
     }
@@ -180,7 +180,7 @@ static enum status check_times(const struct jwt *jwt, uint64_t now_ms, uint64_t 
     return STATUS_OK;
 }
 
-/* True if the header's "typ" is @type, with or without "application/" (RFC 7515, 4.1.9). */
+/* True if the header's "typ" is @type, ignoring a prefix like "application/" (RFC 7515, 4.1.9). */
 static bool has_type(const struct jwt *jwt, const char *type)
 {
     const char *given = json_string_value(json_object_get(jwt->header, "typ"));
@@ -189,8 +189,8 @@ static bool has_type(const struct jwt *jwt, const char *type)
     return given != NULL && strcasecmp(slash == NULL ? given : slash + 1, type) == 0;
 }
 
-/* Reject logout, security event and key-bound tokens. Issuers sign them with the same key, audience
- * and subject as bearer tokens. */
+/* Reject logout, security event and key-bound tokens. Issuers may sign them with the same key,
+ * audience and subject as bearer tokens. */
 static enum status check_purpose(const struct jwt *jwt, struct error *error)
 {
     static const char logout[] = "http://schemas.openid.net/event/backchannel-logout";

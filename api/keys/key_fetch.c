@@ -117,7 +117,7 @@ static bool is_canceled(void *data)
 
 enum status key_fetch_run(struct key_fetch *fetch, struct buffer *text, struct error *error)
 {
-    /* Firewalls in front of some providers refuse requests without a User-Agent. */
+    /* Send a User-Agent: firewalls in front of some providers refuse requests without one. */
     static const struct name_value fields[] = {{"Accept", "application/json"},
                                                {"User-Agent", "holdfast"}};
     const struct exchange_options options = {.connect_ms = CONNECT_MS,

@@ -152,7 +152,7 @@ static enum status refuse_audience(const struct jwt *jwt, const struct known_iss
                                     "as client_id or azp, set it as the issuer's audience_claim");
 }
 
-/* Build the error for an unknown "iss". It does not reveal which issuers exist. */
+/* Build the error for an unknown "iss". The message does not name the configured issuers. */
 static enum status refuse_issuer(const struct jwt *jwt, struct error *error)
 {
     struct buffer name = BUFFER_EMPTY;

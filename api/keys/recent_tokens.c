@@ -45,7 +45,8 @@ enum status recent_tokens_find(struct recent_tokens *recent, struct view *view,
     if (!is_of_state(token, view->state, hash)) {
         status = hash == NULL ? view_token(view, slice_of_string(TOKEN_ANONYMOUS), row)
                               : view_token_by_hash(view, hash, row);
-        /* Do not cache unknown tokens, so that they cannot evict valid ones. */
+        /* Do not cache errors or unknown tokens, which could evict valid ones. The absence of
+         * "anonymous" is cached, in its own slot. */
         if (status != STATUS_OK && (hash != NULL || status != STATUS_NOT_FOUND)) {
             return status;
         }

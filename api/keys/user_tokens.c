@@ -255,7 +255,7 @@ enum status user_tokens_find(struct user_tokens *tokens, struct view *view, stru
         return error_set(error, STATUS_NOT_FOUND,
                          REFUSAL "it does not begin with holdfast_, and the cluster has no issuer");
     }
-    (void)SHA256(text.data, text.size, question.hash); /* Only returns its output buffer. */
+    (void)SHA256(text.data, text.size, question.hash); /* SHA256() returns question.hash. */
     token = look_up(tokens, question.hash);
     if (token != NULL && jwt_has_expired(token->expires_at_ms, question.now_ms)) {
         forget(tokens, token);
