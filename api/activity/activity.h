@@ -1,7 +1,7 @@
 /* A node's recent activity: request rates, slow requests and audited requests. It is kept in memory
  * only, and sent as a report when a member surveys the cluster (raft/model/requests.h).
  *
- * There is one instance per server. Each function's comment says which threads may call it. */
+ * There is one instance per server, shared by the api threads and the consensus thread. */
 #ifndef HOLDFAST_API_ACTIVITY_H
 #define HOLDFAST_API_ACTIVITY_H
 

@@ -13,7 +13,7 @@
 #define RECORDER_SLOW_MS 500U
 
 /* Above this body size, a request's duration includes the time to send the response. Smaller
- * responses fit into the kernel's socket buffer, so they do not wait for the client. */
+ * responses usually fit into the kernel's socket buffer, so they do not wait for the client. */
 #define RECORDER_LARGE_BYTES (64U << 10)
 
 struct recorder {
@@ -53,7 +53,8 @@ void recorder_sent(struct recorder *recorder, struct unsent_record *unsent, uint
 /* Log how many slow requests the log's rate limit has suppressed. Call periodically. */
 void recorder_log_omitted(struct recorder *recorder);
 
-/* If @request is audited, store its record. Also logs deletions and bulk task actions. */
+/* Store the audit record of a 401 or 403, or of an audited request that may have had an effect.
+ * Also logs deletions and bulk task actions. */
 void recorder_audit(struct recorder *recorder, const struct request *request,
                     const struct response *response);
 /* Return a record with the common fields filled in. Its strings point into @request. */

@@ -100,7 +100,8 @@ static void audit_tasks(struct recorder *recorder, const struct request *request
     json_decref(body);
 }
 
-/* Return the id of the resource in the path. Item keys are omitted: they often contain user ids. */
+/* Return the id in the path if it names a session, an agent, or a resource outside namespaces.
+ * Other ids are omitted: item keys, for example, often contain user ids. */
 static struct slice target_of(const struct request *request)
 {
     bool is_named = request->route != NULL && request->n_captures > 0 &&
