@@ -1,4 +1,4 @@
-/* Handlers for tokens and issuers, the two kinds of client credentials. Requests and responses
+/* Handlers for tokens and issuers, the two kinds of client credentials. Request and response bodies
  * contain only the hash of a token's secret, never the secret. */
 #include "api/admin/handlers.h"
 #include "api/admin/issuer_fields.h"

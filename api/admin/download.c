@@ -35,7 +35,9 @@ struct download {
 
     struct buffer filling; /* Only the reader thread uses this buffer. */
 
-    pthread_mutex_t mutex; /* Guards the fields from here to @error. */
+    /* Guards @ready, @is_waking and @is_done. The reader sets @status and @error together with
+     * @is_done; after that, the API thread reads both without the mutex. */
+    pthread_mutex_t mutex;
     pthread_cond_t was_taken;
     struct buffer ready;
     struct message wake;

@@ -154,7 +154,8 @@ static enum status take_line(struct input *input, struct export_parser *parser, 
         compress_event(input, &record->event);
     } else if (record->kind == IMPORT_ANSWER &&
                record->answer.stored.size > LIMIT_COMMAND_BYTES - ENVELOPE_BYTES) {
-        record->answer.stored = slice_of(NULL, 0); /* Too large: execution reports it as skipped. */
+        /* Drop the oversized response. Execution then reports the record as skipped. */
+        record->answer.stored = slice_of(NULL, 0);
     }
     if (import_record_level(record) > input->feature_level) {
         input->feature_level = import_record_level(record);
