@@ -46,7 +46,7 @@ static void free_job(struct history_job *job)
     free(job);
 }
 
-/* Stop where the real page would: at the first row beyond the row limit or the size limit. */
+/* Stop about where the real page would: at the first row beyond the row limit or the size limit. */
 static bool on_event(void *data, const struct event_row *row)
 {
     struct history_job *job = data;

@@ -2,8 +2,8 @@
  *
  * A handler responds exactly once, immediately or later, on the same thread (api/http/request.h).
  * Functions named *_operation are operation_from_input callbacks (api/dispatch/write.h). Functions
- * named *_from are reads, and are called twice: with @view NULL when the request arrives, and with
- * a view once the state may be read. The second call responds immediately. */
+ * named *_from are reads. With @view NULL, they validate the request, and arrange to be called
+ * again once the state may be read. With a view, they respond immediately. */
 #ifndef HOLDFAST_API_DATA_HANDLERS_H
 #define HOLDFAST_API_DATA_HANDLERS_H
 

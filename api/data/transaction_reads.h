@@ -1,4 +1,4 @@
-/* Read-only transactions. They bypass the Raft log, and all their reads use the same view. */
+/* Transactions that contain only GETs. They bypass the Raft log, and their reads share one view. */
 #ifndef HOLDFAST_API_TRANSACTION_READS_H
 #define HOLDFAST_API_TRANSACTION_READS_H
 
