@@ -62,7 +62,7 @@ static void note(struct request *request, const struct operation *operation,
                              operation->trim.is_rewind ? "after_seq" : "before_seq",
                              operation->trim.seq);
     } else if (operation->kind == OPERATION_ITEM_DELETE_PREFIX && !is_of_user) {
-        target = operation->item.key; /* Omitted for end users: their prefix contains their id. */
+        target = operation->item.key; /* An end user's prefix is omitted: it may hold their id. */
     } else if (operation->kind == OPERATION_IMPORT_BEGIN) {
         target = operation->import_begin.name;
     } else if (result->row_kind == ROW_ERASURE &&
@@ -87,7 +87,7 @@ void deletions_note(struct request *request, struct slice command, struct slice 
     /* Cannot fail: this command has already been decoded once. */
     CHECK(command_decode(command, &decoded, NULL) == STATUS_OK);
     for (uint32_t i = 0; i < decoded.n_operations; i++) {
-        /* Results may end early: a rejected command has only that of its failed operation. */
+        /* Stop after the last result. A rejected command has just one, for the failed operation. */
         if (result.size > 0 && !result_next(&executed.operations, &outcome)) {
             break;
         }

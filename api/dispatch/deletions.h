@@ -16,8 +16,8 @@ struct deletion {
 
 bool deletions_are_in(const struct command *command);
 
-/* If @command deletes a session, set command->caller to the name of the request's token. Later
- * 410 responses for that session show the name. */
+/* If @command deletes a session, set command->caller to the name of the request's token, or to
+ * "anonymous". Later 410 responses for that session show the name. */
 void deletions_sign(const struct request *request, struct command *command);
 
 /* Append to request->deletions the deletions in the encoded @command that succeeded according to

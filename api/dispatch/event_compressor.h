@@ -1,7 +1,7 @@
 /* Compresses the data of the events in a command before it is sent to the leader.
  *
  * The log, journal and state of all nodes then hold the same zstd frames; see
- * storage/state/event_frames.h. Clients never see these frames. One compressor per api thread. */
+ * storage/state/event_frames.h. Reads return the original data. One compressor per api thread. */
 #ifndef HOLDFAST_API_EVENT_COMPRESSOR_H
 #define HOLDFAST_API_EVENT_COMPRESSOR_H
 
