@@ -5,7 +5,7 @@
 #include "api/http/request.h"
 
 enum accept_preference {
-    ACCEPT_PREFERS_JSON, /* Also if the other type has q=0, or is not listed explicitly. */
+    ACCEPT_PREFERS_JSON, /* JSON has the higher q, or the other type is unlisted or has q=0. */
     ACCEPT_EITHER,
     ACCEPT_PREFERS_OTHER
 };

@@ -4,12 +4,12 @@
  * therefore costs the memory of one piece; the source only remembers its position.
  *
  * While the source waits for data, the connection still detects a client that disconnects or
- * half-closes. On shutdown, the server sets api_thread.is_draining and resumes every source, which
- * should then end its body at a point where the client can resume on another node. A body that is
- * still open after the shutdown timeout is aborted.
+ * half-closes. On shutdown, the server sets api_thread.is_draining and resumes each waiting source,
+ * which should then end its body at a point where the client can resume on another node. A body
+ * that is still open after the shutdown timeout is aborted.
  *
- * All calls run on the request's thread. The request has already ended by then, so a source must
- * not keep pointers into it. */
+ * All calls run on the request's thread. The request may have ended by then, so a source must not
+ * keep pointers into it. */
 #ifndef HOLDFAST_API_BODY_SOURCE_H
 #define HOLDFAST_API_BODY_SOURCE_H
 
@@ -31,7 +31,7 @@ struct body_source {
      * shutdown, each waiting source is read once more, with api_thread.is_draining set; see the top
      * of this file. */
     enum body_progress (*read)(struct body_source *source, size_t size, struct buffer *bytes);
-    /* Release the source. Called exactly once, when the body ends or the connection closes. */
+    /* Release the source. Called exactly once, even if the body is cut short or never sent. */
     void (*close)(struct body_source *source);
     /* Private: set by the consumer of the body (connection_output.c, or a test). */
     void (*on_resume)(struct body_source *source);
