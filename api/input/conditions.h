@@ -1,12 +1,13 @@
-/* Rejects precondition headers that a write would not check, so none is silently ignored. */
+/* Rejects precondition headers that a write would not check, instead of ignoring them.
+ * Exception: below FEATURE_LEVEL_ALL_CONDITIONS, Session-Epoch is dropped from task operations. */
 #ifndef HOLDFAST_API_CONDITIONS_H
 #define HOLDFAST_API_CONDITIONS_H
 
 #include "api/input/input.h"
 #include "storage/schema/operation.h"
 
-/* Call after a handler has built @operation from @input. Adds the Task-Epoch precondition, which
- * any write may have, and rejects precondition headers that the handler has not read. */
+/* Call after a handler has built @operation from @input. Adds the precondition in the Task-Epoch
+ * header, if there is one, and rejects precondition headers that the handler has not read. */
 MUST_USE enum status conditions_finish(struct input *input, struct operation *operation);
 
 /* Reject If-Match, If-None-Match, Session-Epoch and Task-Epoch, for a request that is not a

@@ -5,7 +5,8 @@
 #include "api/thread/reads.h"
 
 /* Wait as the parameters consistency and min_revision require, then call @serve once, possibly
- * before returning. Responds 400 instead if a parameter is invalid, or 503 if the wait fails. */
+ * before returning. Responds 400 instead if a parameter is invalid. If the wait fails, calls
+ * request->on_unconfirmed if that is set, or else responds with an error, usually 503. */
 void consistency_read(struct request *request, reads_serve_cb serve);
 
 #endif
