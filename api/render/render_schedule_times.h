@@ -1,4 +1,4 @@
-/* Renders the JSON members of a schedule that are derived from its cron expression. */
+/* Renders a schedule's run times and warnings as JSON members. */
 #ifndef HOLDFAST_API_RENDER_SCHEDULE_TIMES_H
 #define HOLDFAST_API_RENDER_SCHEDULE_TIMES_H
 

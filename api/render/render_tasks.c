@@ -209,7 +209,8 @@ static void render_scheduled_task(struct buffer *text, const struct new_task *ta
     for (const struct task_field *field = task_fields; field->name != NULL; field++) {
         const void *value = (const uint8_t *)task + field->offset;
 
-        /* Omit unset fields of later feature levels, so older nodes accept the object in a PUT. */
+        /* Omit a field that needs a feature level unless it is set, so that older nodes accept
+         * the object in a PUT. */
         if ((field->flags & TASK_IN_SCHEDULE) != 0 &&
             (field->level == 0 || task_field_is_set(field, value))) {
             render_field(text, field, value);

@@ -11,7 +11,7 @@ void render_agent(struct buffer *text, const struct agent_row *row,
                   const struct agent_counts *counts, unsigned level);
 void render_instance(struct buffer *text, const struct instance_row *row);
 /* If @values is NULL, the payload, progress, result and attempt history are omitted. So are JSON
- * members that require a feature level above @level. */
+ * members that need a feature level above @level, except the step members of a task with steps. */
 void render_task(struct buffer *text, const struct task_row *row, const struct task_values *values,
                  unsigned level);
 void render_step(struct buffer *text, const struct step_row *row, bool with_value);
