@@ -183,7 +183,7 @@ static bool is_stop_signal(const struct dev *dev)
 static void stop_node(const struct dev *dev)
 {
     CHECK(kill(dev->node, SIGTERM) == 0);
-    CHECK(kill(dev->node, SIGCONT) == 0); /* A test may have paused the node. */
+    CHECK(kill(dev->node, SIGCONT) == 0); /* Resume the node, in case a test has paused it. */
 }
 
 /* Returns the node's wait status from waitpid(). */

@@ -41,8 +41,8 @@ static bool is_marked(const char *path, int fd)
            strcmp(found, expected) == 0;
 }
 
-/* Remove the directory if it has a valid marker and no other process has locked it. The data
- * goes before the marker, so that the next start can finish an interrupted removal. */
+/* Remove the directory if it has a valid marker and no other process has locked it. The data is
+ * removed before the marker, so that the next start can finish an interrupted removal. */
 static void remove_if_unused(const char *path, int fd)
 {
     struct error error;
@@ -56,7 +56,7 @@ static void remove_if_unused(const char *path, int fd)
     }
 }
 
-/* @parent must end with a slash. Entries that cannot be opened are skipped: they belong to
+/* @parent must end with a slash. Entries that cannot be opened are skipped: usually they belong to
  * another user, or no longer exist. */
 static void remove_abandoned(const char *parent)
 {

@@ -1,6 +1,6 @@
 /* Adapts the process to the system's limits on memory, threads and open files.
  *
- * Main thread only, before other threads start. */
+ * Call resources_prepare() from the main thread, before other threads start. */
 #ifndef HOLDFAST_DAEMON_RESOURCES_H
 #define HOLDFAST_DAEMON_RESOURCES_H
 
@@ -11,8 +11,8 @@
  * pool of libuv; if the limits do not allow that, logs the cause and exits with status 1. */
 struct budget resources_prepare(void);
 
-/* Make malloc() keep freed memory for reuse. Call this only after the state is open, because LMDB
- * then allocates large zeroed tables and uses little of them. In reused memory, calloc() would have
+/* Make malloc() keep freed memory for reuse. Call this only after the state is open: while opening,
+ * LMDB allocates large zeroed tables and uses little of them. In reused memory, calloc() would have
  * to clear every page; fresh pages are already zero, and stay untouched. */
 void resources_keep_memory(const struct budget *budget);
 

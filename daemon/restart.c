@@ -51,7 +51,7 @@ struct restart_note restart_init(char **argv)
     if (value == NULL) {
         return note;
     }
-    thread_set_name("holdfastd"); /* Running /proc/self/exe has renamed the process to "exe". */
+    thread_set_name("holdfastd"); /* Restore the process name: execve() has set it to "exe". */
     note.owns_drain = strncmp(value, "drain", strlen("drain")) == 0;
     for (size_t i = 0; i < sizeof suffixes / sizeof suffixes[0]; i++) {
         if (strcmp(value + strcspn(value, ","), suffixes[i]) == 0) {

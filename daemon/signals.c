@@ -64,7 +64,7 @@ enum status signals_guard_start(struct signals_guard *started, struct error *err
 void signals_guard_stop(struct signals_guard *started)
 {
     atomic_store(&is_guarded, false);
-    (void)pthread_kill(started->thread, SIGUSR1); /* The thread may have exited already. */
+    (void)pthread_kill(started->thread, SIGUSR1); /* Wake the thread, unless it has exited. */
     CHECK(pthread_join(started->thread, NULL) == 0);
 }
 

@@ -1,6 +1,6 @@
 /* Signal handling, and the time limit for shutdown. Main thread only.
  *
- * SIGTERM and SIGINT stop the process. SIGHUP, SIGUSR1 and SIGUSR2 are ignored, because they come
+ * SIGTERM and SIGINT stop the process. SIGHUP, SIGUSR1 and SIGUSR2 do not, because they may come
  * from a closed terminal, or from tools that expect a reload of logs or settings. */
 #ifndef HOLDFAST_DAEMON_SIGNALS_H
 #define HOLDFAST_DAEMON_SIGNALS_H
@@ -16,8 +16,8 @@
 void signals_block(void);
 
 /* A thread that handles SIGTERM and SIGINT during startup, when the main thread can block on
- * DNS. On either signal it exits with status 0, which is safe because no client has been served
- * yet. */
+ * DNS. On either signal, the process exits immediately with status 0. It does not drain clients,
+ * because this thread runs only until just after the API port has opened. */
 struct signals_guard {
     /* Private. */
     pthread_t thread;

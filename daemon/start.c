@@ -28,7 +28,7 @@ static const char *announced(const char *advertise, const char *address)
     return advertise == NULL ? address : advertise;
 }
 
-/* @text was validated with the settings, so no error message is needed. */
+/* Parse the listen address @text. Sets no error, because addresses were validated earlier. */
 static bool parse(const char *text, struct address *address)
 {
     return address_parse(slice_of_string(text), ADDRESS_LISTEN, 0, address, NULL) == STATUS_OK;
@@ -184,8 +184,8 @@ static enum status check_ports(const struct options *options, struct error *erro
 
 /* --- Forming or joining a cluster --- */
 
-/* Check --initial-cluster. Only a new node without --join must be listed in it; an existing
- * member needs neither setting. */
+/* Validate --initial-cluster. A new node must be listed in it, unless the node has --join. An
+ * existing member needs neither flag. */
 static enum status check_cluster(struct options *options, const struct identity *identity,
                                  bool allows_remote, struct error *error)
 {
