@@ -132,7 +132,7 @@ static struct slice measure_key(struct slice text, size_t *size)
     return slice_of(text.data + has_quotes, i - has_quotes);
 }
 
-/* True if @text starts with a known key and "=". That ends the previous value, even in mid-line. */
+/* True if @text starts with a known key and "=", which begins a new entry even in mid-line. */
 static bool begins_entry(struct slice text)
 {
     size_t size;

@@ -131,7 +131,7 @@ enum status dsn_parse(const char *text, struct dsn *dsn, struct error *error)
     if (address_parse(slice_of_string(parts.host), ADDRESS_REMOTE,
                       strcmp(parts.scheme, "https") == 0 ? HTTPS_PORT : HTTP_PORT, &address,
                       error) != STATUS_OK) {
-        (void)error_prefix(error, "the DSN is not valid"); /* We return our own status. */
+        (void)error_prefix(error, "the DSN is not valid"); /* The status is returned below. */
         return STATUS_INVALID;
     }
     /* Neither can be truncated: both buffers have room for the whole DSN and the fixed text. */

@@ -2,7 +2,7 @@
  * the single function that parses a setting's value from text.
  *
  * The flag --data-dir, the variable HOLDFAST_DATA_DIR and the file's key data-dir are one setting.
- * Used once, before threads start. */
+ * Settings are parsed once, before threads start. */
 #ifndef HOLDFAST_DAEMON_SETTING_H
 #define HOLDFAST_DAEMON_SETTING_H
 
