@@ -37,7 +37,7 @@ def model_for(question: str, notes: list[str]) -> BaseChatModel:
             model=os.environ["MODEL"],
             api_key=key,
             max_retries=0,  # Holdfast retries instead; the waiting task holds no worker slot.
-            stream_chunk_timeout=None,  # A reasoning model can be silent for minutes.
+            stream_chunk_timeout=None,  # No limit: a reasoning model can be silent for minutes.
         )
     text = "\n\n".join([f"You wrote: “{question[:200]}”", *notes, FAKE])
     return FakeListChatModel(responses=[text], sleep=0.02)
@@ -79,8 +79,8 @@ graph = builder.compile(checkpointer=saver)
 
 
 async def run_graph(task: AsyncTask, chat: list[tuple[str, str]], draft: DraftWriter) -> str:
-    # The graph's checkpoint holds the chat's messages, but not the new question. If the user
-    # stopped or regenerated the last answer, that differs too. Pass only the difference as input.
+    # Pass as input only the messages in which the chat differs from the graph's checkpoint: the new
+    # question, and the last answer if the user has stopped or regenerated it.
     config: RunnableConfig = {"configurable": {"thread_id": task.session_id}}
     checkpoint = await saver.aget(config)
     known = checkpoint["channel_values"].get("messages", []) if checkpoint else []
