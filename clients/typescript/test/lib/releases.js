@@ -3,14 +3,14 @@ import { execFileSync } from 'node:child_process'
 import { mkdtempSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { build } from 'esbuild'
-
 import { PACKAGE, TOP } from './project.js'
 
 export const RELEASE_0_7 = 'd20df85c'
 
 /** Builds the entry point of this commit below `parent`, and imports it. */
 export async function importRelease(parent, commit, entry = 'ai') {
+  // The feature tests load this file too, but do not install esbuild.
+  const { build } = await import('esbuild')
   const directory = mkdtempSync(join(parent, 'release-'))
   const input = execFileSync('git', ['-C', TOP, 'archive', `${commit}:clients/typescript/src`], { maxBuffer: Infinity })
   execFileSync('tar', ['-x', '-C', directory], { input })
