@@ -73,8 +73,8 @@ static void ask_node(const char *directory, struct buffer *urls)
     client_close(client);
 }
 
-/* Collect the URLs to join through. If the local node reports none, fall back to the first
- * member recorded in its identity file, which may be outdated. */
+/* Collect the URLs to join through. If the local node reports none, fall back to the members
+ * recorded in its identity file, which may be outdated. */
 static enum cli_exit find_members(struct cli *cli, struct buffer *urls)
 {
     /* Too large for the stack. */
@@ -92,8 +92,10 @@ static enum cli_exit find_members(struct cli *cli, struct buffer *urls)
     } else {
         ask_node(directory, urls);
     }
-    for (unsigned i = 0; code == CLI_OK && urls->size == 0 && i < identity->n_members; i++) {
-        add_url(urls, identity->members[i].api_address);
+    if (code == CLI_OK && urls->size == 0) {
+        for (unsigned i = 0; i < identity->n_members; i++) {
+            add_url(urls, identity->members[i].api_address);
+        }
     }
     free(identity);
     return code;

@@ -233,13 +233,17 @@ static void make_member(void)
     assert_int_equal(identity_open(directory, "n1", &opened, identity, NULL), STATUS_OK);
     identity->stage = IDENTITY_MEMBER;
     identity->id = 7;
-    identity->n_members = 1;
+    identity->n_members = 2;
     strcpy(identity->cluster_id, "0b0ff1ce-0000-4000-8000-000000000001");
     strcpy(identity->name, "n1");
     identity->members[0].id = 7;
     strcpy(identity->members[0].name, "n1");
     strcpy(identity->members[0].peer_address, "10.0.0.1:7081");
     strcpy(identity->members[0].api_address, "10.0.0.1:7080");
+    identity->members[1].id = 8;
+    strcpy(identity->members[1].name, "n3");
+    strcpy(identity->members[1].peer_address, "10.0.0.3:7081");
+    strcpy(identity->members[1].api_address, "10.0.0.3:7080");
     assert_int_equal(identity_store(opened, identity, NULL), STATUS_OK);
     identity_close(opened);
     free(identity);
@@ -261,7 +265,8 @@ static void an_invitation_is_the_command_for_the_new_node(void **state)
         CLI_OK);
     assert_non_null(strstr(cli_output(f), "holdfastd --name n2 --api-address 10.0.0.2:7080 "
                                           "--peer-address 10.0.0.2:7081 "
-                                          "--join http://10.0.0.1:7080 --invitation "));
+                                          "--join http://10.0.0.1:7080,http://10.0.0.3:7080 "
+                                          "--invitation "));
     text = strstr(cli_output(f), INVITATION_PREFIX);
     assert_non_null(text);
     (void)snprintf(word, sizeof word, "%.*s", (int)strcspn(text, "\n"), text);
