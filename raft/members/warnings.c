@@ -670,15 +670,17 @@ const char *warning_code(enum warning_kind kind)
 
 /* --- Logging --- */
 
-/* Log that a warning has ended, if its @kind has such a message. Log nothing about a silent
- * member, because its other warnings disappear although their problems may remain. */
+/* Log that a warning has ended, if its @kind has such a message. Log nothing about a member that
+ * is silent, leaving or has diverged, because its other warnings disappear although their problems
+ * may remain. */
 static void tell_end(const struct node_status *status, enum warning_kind kind, uint64_t id)
 {
     for (unsigned i = 0; i < status->n_members; i++) {
         const struct node_member *member = &status->members[i];
 
-        if (member->id != id || is_silent(status, member) || kind == WARNING_COPY ||
-            kind == WARNING_DOUBT || kind == WARNING_DAMAGE || kind == WARNING_DIVERGED) {
+        if (member->id != id || is_silent(status, member) || member->is_leaving ||
+            member->trouble.has_diverged || kind == WARNING_COPY || kind == WARNING_DOUBT ||
+            kind == WARNING_DAMAGE || kind == WARNING_DIVERGED) {
             continue;
         }
         if (kind == WARNING_DISK) {

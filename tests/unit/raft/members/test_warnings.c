@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -280,6 +281,40 @@ static void what_lasts_is_logged_once_a_minute(void **state)
     assert_int_equal(log.n, 0);
 }
 
+/* Does the log say that the disk of n3 has recovered, if that member changes to @after? */
+static bool logs_recovery(struct fixture *f, const struct node_member *after)
+{
+    struct warnings_log log = {.n = 0};
+    const int saved = dup(STDERR_FILENO);
+    FILE *file = tmpfile();
+    char text[4096] = "";
+
+    assert_non_null(file);
+    f->status.members[2] = (struct node_member){.id = 3, .is_short_of_disk = true};
+    warnings_log(&log, &f->status, 1000);
+    f->status.members[2] = *after;
+    assert_int_equal(dup2(fileno(file), STDERR_FILENO), STDERR_FILENO);
+    warnings_log(&log, &f->status, 2000);
+    assert_int_equal(dup2(saved, STDERR_FILENO), STDERR_FILENO);
+    assert_true(pread(fileno(file), text, sizeof text - 1, 0) >= 0);
+    assert_int_equal(close(saved) | fclose(file), 0);
+    return strstr(text, "enough free disk space again") != NULL;
+}
+
+static void a_hidden_warning_is_not_logged_as_solved(void **state)
+{
+    struct fixture *f = *state;
+    struct node_member member = f->status.members[2];
+
+    assert_true(logs_recovery(f, &member));
+    member.is_short_of_disk = true;
+    member.is_leaving = true;
+    assert_false(logs_recovery(f, &member));
+    member.is_leaving = false;
+    member.trouble.has_diverged = true;
+    assert_false(logs_recovery(f, &member));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 static void a_member_that_is_reached_without_encryption_is_named(void **state)
@@ -380,6 +415,7 @@ int main(void)
         TEST(an_api_that_is_open_to_other_machines_is_told_once),
         TEST(every_kind_has_a_word_for_programs),
         TEST(what_lasts_is_logged_once_a_minute),
+        TEST(a_hidden_warning_is_not_logged_as_solved),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
