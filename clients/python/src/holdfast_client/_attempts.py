@@ -38,8 +38,9 @@ MOST_MS_PER_KIB = 1024
 LONGEST_BODY = 16 << 20
 # The HTTP statuses that are retried. Cloudflare sends those from 520 instead of 502 and 504.
 RETRIED = (408, 429, 502, 503, 504, *range(520, 528), 530)
-# A call that leaves the queue with little time left fails unsent, but only if the deadline of the
-# last queued call is more than this much later. See note_turn().
+# A queued call that gets its request slot with little time left fails without being sent. This
+# applies only if the last call in the queue has a deadline that is more than BATCH_MS later. See
+# note_turn().
 BATCH_MS = 1000
 # A call without a deadline retries forever, so it logs a warning after failing for this long.
 FIRST_WARNING_MS = 5000
@@ -70,7 +71,8 @@ def _parse_problem(status: int, headers: Mapping[str, str], body: bytes) -> dict
 
 def _is_uncertain(status: int, headers: Mapping[str, str], body: bytes) -> bool:
     """Whether a write may have been executed in spite of this error response."""
-    # A node sends these only for an unexecuted write. A proxy may send them after forwarding it.
+    # A node sends these statuses only if it has not executed the write. A proxy may send them after
+    # it has forwarded the write.
     if status in (408, 503, 507):
         return not ("holdfast-problem" in headers or re.search(rb'"type":\s*"/problems/', body))
     return status >= 499
@@ -194,7 +196,7 @@ class Attempts:
         return Failure(f"{self.endpoint}: no response in time", is_timeout=True)
 
     def should_refresh_token(self, failure: Failure) -> bool:
-        """True if this is a 401 that should be retried with a fresh token. That is tried once."""
+        """True if the call should be retried with a fresh token after a 401, at most once."""
         is_expired = failure.problem.get("status") == 401 and self.cluster.has_token_function
         if is_expired and self._token == "usual":
             self._token = "refresh"
@@ -385,7 +387,8 @@ class Call(Attempts):
             logger.info("%s %s: %s; trying again", self.method, self.path, failure.reason)
 
     def check_deadline(self, failure: Failure) -> None:
-        # The last timeout may only reflect the deadline, so also report the earlier failure.
+        # The deadline may have cut the last attempt short, so after a timeout, also report the
+        # failure of an earlier attempt.
         if failure.is_timeout:
             failure = replace(failure, reason=failure.reason + self._earlier)
         else:

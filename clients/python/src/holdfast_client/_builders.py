@@ -213,7 +213,10 @@ REPEATABLE = (
 
 
 def request(method: str, path: str, options: Options, base: str, fence: str | None) -> Operation:
-    """Builds an arbitrary request. Only writes under `base`, the namespace's path, get `fence`."""
+    """Builds an arbitrary request.
+
+    A write is fenced with the task epoch `fence` only if it is under `base`, the namespace's path.
+    """
     check.one_of("GET", "HEAD", "PUT", "POST", "PATCH", "DELETE")(method, "method")
     check.matching(
         r'(?![^?]*?(^|/)(\.|%2[eE]){1,2}([/?]|\Z))[!"$-\[\]-~]+',

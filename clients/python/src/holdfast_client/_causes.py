@@ -91,7 +91,10 @@ def class_names_of(error: BaseException) -> list[str]:
 
 
 def attribute_of(source: object, name: str) -> Any:
-    """Returns the attribute, or None if reading it raises, which would mask the original error."""
+    """Returns the attribute, or None if reading it raises.
+
+    Such an exception would mask the error that is being inspected.
+    """
     try:
         return getattr(source, name)
     except Exception:
@@ -99,7 +102,10 @@ def attribute_of(source: object, name: str) -> Any:
 
 
 def status_of(error: BaseException) -> int | None:
-    """Returns the error's HTTP status, if any. Gateways put a mid-stream status in `code`."""
+    """Returns the error's HTTP status, or None.
+
+    If a stream fails after it has begun, gateways put the status in the body's `code` member.
+    """
     sources, body = (error, attribute_of(error, "response")), vars(error).get("body")
     values = [attribute_of(each, name) for each in sources for name in ("status_code", "status")]
     values.append(body.get("code") if isinstance(body, dict) else None)

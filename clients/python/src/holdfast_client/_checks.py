@@ -65,7 +65,10 @@ def list_of(inner: Rule, most: float = math.inf, least: int = 1) -> Rule:
 
 
 def fields(shape: Shape, required: Collection[str] = ()) -> Rule:
-    """Returns a rule for a dict with the keys in `shape`. For keyword arguments, `name` is ""."""
+    """Returns a rule that checks a dict against `shape`, and rejects unknown keys.
+
+    To check keyword arguments, call the rule with "" as the name.
+    """
 
     def check(value: Any, name: str) -> None:
         if not isinstance(value, Mapping):

@@ -48,7 +48,10 @@ class WorkerOptions(TypedDict, total=False):
     address: str | None
     metadata: dict[str, str] | None
     describe_error: DescribeError | None
-    """Builds the stored error, which the session's followers see. Default: class name and text."""
+    """Builds the error that is stored with the task, and that the session's followers see.
+
+    By default, the error has the exception's class name and text.
+    """
 
 
 WORKER: check.Shape = {

@@ -83,7 +83,7 @@ class Cluster:
 
 @dataclass(frozen=True)
 class Scope:
-    """The context of a call: its cluster and, in a handler, the task epoch that fences writes."""
+    """A call's cluster and, inside a handler, the task epoch that fences the call's writes."""
 
     cluster: Cluster
     fence: str | None = None

@@ -25,7 +25,10 @@ class Lock:
     token: int
     """The fencing token: each later holder has a higher one."""
     lost: Event = field(default_factory=Event)
-    """Set, possibly late, if the lock may be lost. Only `tx.check(lock)` proves that it is held."""
+    """An event that is set if the lock may be lost.
+
+    The event can be set late, so only `tx.check(lock)` proves that the lock is still held.
+    """
 
 
 class _Group:
@@ -35,7 +38,10 @@ class _Group:
 
 
 def _operation(method: Method) -> Method:
-    """Decorator that remembers any InvalidArgument, so a worker can detect an invalid effect."""
+    """Decorates a method so that each InvalidArgument that it raises is recorded.
+
+    A worker uses the record to recognize that a handler failed because of an invalid effect.
+    """
 
     @functools.wraps(method)
     def recording(self: _Group, *values: Any, **named: Any) -> int:

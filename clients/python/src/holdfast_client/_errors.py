@@ -90,7 +90,8 @@ def class_of(problem: Mapping[str, Any]) -> type[HoldfastError]:
     return PreconditionFailed if status == 412 else HoldfastError
 
 
-# Matches the `detail` of a 404 for an unknown route. Its `type` equals that of a missing resource.
+# Matches the `detail` of a 404 for an unknown route. The error's `type` does not help, because a
+# missing resource has the same one.
 NO_ROUTE = re.compile(
     r"unknown API path|this API has no such path|this port serves only"
     r"|(the console of )?this node\b"

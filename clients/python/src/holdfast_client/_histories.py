@@ -60,7 +60,10 @@ class AsyncHistories:
             self._in_flight -= 1
 
     def _may_share(self, cluster: Cluster, options: Options) -> bool:
-        """Whether a read may be batched. Never if a token function or hook must run per caller."""
+        """Whether a read may be batched with those of other callers.
+
+        A token function or an `around_request` hook rules that out, as it must run for each caller.
+        """
         if cluster.has_token_function or cluster.around_request is not None:
             return False
         has_options = any(given(options, name) is not None for name in check.READ)
@@ -76,7 +79,10 @@ class AsyncHistories:
         return result
 
     async def _send(self, cluster: Cluster, batch: Batch) -> None:
-        """Sends the batch. Asyncio tasks that are already runnable run first, and can join it."""
+        """Sends the batch.
+
+        This runs after the asyncio tasks that were already runnable, so their reads can join it.
+        """
         if self._open is batch:
             self._open = None
         if len(batch) == 1:

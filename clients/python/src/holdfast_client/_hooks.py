@@ -28,7 +28,10 @@ class RequestInfo:
 
 @contextmanager
 def _around(manager: object, name: str) -> Iterator[None]:
-    """Enters `manager`, but ignores its request to suppress an exception: callers need a result."""
+    """Runs the block inside `manager`, the context manager that the hook `name` returned.
+
+    The manager cannot suppress an exception, because the caller would then have no result.
+    """
     if not isinstance(manager, AbstractContextManager):
         raise InvalidArgument(name, "must return a plain context manager: use @contextmanager")
     manager.__enter__()
@@ -50,7 +53,8 @@ def _around_call(hook: Hook, request: RequestInfo) -> Iterator[None]:
 @contextmanager
 def _around_background_call(hook: Hook, request: RequestInfo) -> Iterator[None]:
     """Like _around_call(), but only logs the hook's exceptions."""
-    # No caller could catch them, and a failed background call could lose a lease or a result.
+    # The application could not catch an exception here, and failing the call could lose a lease or
+    # a result.
     has_begun, failure = False, None
     try:
         with _around_call(hook, request):

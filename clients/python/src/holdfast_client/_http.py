@@ -43,7 +43,11 @@ class TimeLimits:
         return self._end_after(now() + self.response_ms)
 
     def ends_of_wait(self) -> Iterator[float]:
-        """Yields the deadline for the response, then a later one if `patience_ms()` has risen."""
+        """Yields the deadline for the response.
+
+        The caller asks for another deadline after each timeout. It gets a later one only if
+        `patience_ms()` has grown meanwhile.
+        """
         began, end = now() + self.response_ms, -math.inf
         while (later := self._end_after(began)) > end:
             yield (end := later)

@@ -14,13 +14,13 @@ Connection = TypeVar("Connection")
 
 # Idle connections expire after this time, before nodes and most load balancers would close them.
 LONGEST_IDLE_MS = 25_000
-# Idle connections kept per endpoint, and as many again for locks and leases. It exceeds MOST_CALLS
-# because long polls need connections too.
+# The maximum number of idle connections per endpoint. Locks and leases have a separate pool of the
+# same size. The limit exceeds MOST_CALLS because long polls need connections too.
 MOST_IDLE = 2 * MOST_CALLS
 
 
 def is_stale(descriptor: int) -> bool:
-    """True if an idle socket is unusable. Readable means that the server is closing it."""
+    """True if an idle socket is unusable. If it is readable, the server is closing it."""
     if descriptor < 0:
         return True
     if not hasattr(select, "poll"):  # On Windows.

@@ -81,7 +81,10 @@ class _Connections:
 
     @staticmethod
     async def _close_later(pid: int, connections: set[_Connection]) -> AsyncGenerator[None]:
-        """Closes the connections when the loop finalizes this generator: at its end, or on GC."""
+        """Closes the connections when the event loop finalizes this generator.
+
+        That happens when the loop shuts down, or when the generator is garbage-collected.
+        """
         try:
             yield
         finally:
@@ -146,7 +149,10 @@ class AsyncPools:
 
 
 async def prepare_token(call: "Call") -> None:
-    """Fetches a background call's token first, so a slow token function holds no request slot."""
+    """Fetches a background call's token before the call takes a request slot.
+
+    Otherwise, a slow token function would occupy the slot.
+    """
     if call.caller is None:
         return
     timer = asyncio.get_running_loop().call_later(SLOW_TOKEN_MS / 1000, call.on_wait)

@@ -77,7 +77,10 @@ class _Connections:
 
     @staticmethod
     def _close_all(connections: set[_Connection]) -> None:
-        """Closes the sockets without a shutdown, so a forked child cannot break its parent's."""
+        """Closes the sockets without calling shutdown().
+
+        In a forked child, shutdown() would also break the parent's connections.
+        """
         for connection in list(connections):
             connection.stream.close()
 
@@ -115,7 +118,10 @@ class _Connections:
         return _Connection(endpoint, stream)
 
     def _connect(self, endpoint: Endpoint, end: float) -> socket.socket:
-        """Tries each of the host's addresses, last working one first, with a share of the time."""
+        """Tries each of the host's addresses, beginning with the one that worked last time.
+
+        Each attempt gets an equal share of the remaining time.
+        """
         working = self._working.get(endpoint)
         addresses = _addresses_of(endpoint.host, endpoint.port)
         errors: list[OSError] = []

@@ -32,7 +32,10 @@ class Operation:
     is_urgent: bool = False
     """If True, the request bypasses the call queue, so its sender must limit concurrency."""
     item_key: str | None = None
-    """For a GET of an item, its key. Used to retry via `read_items` if a gateway strips headers."""
+    """The key, if this is a GET of an item.
+
+    If a gateway strips the response's headers, the call rereads the item with `read_items`.
+    """
     queue: QueueName = "calls"
     """The queue in which a non-urgent request waits while too many requests are in flight."""
     affinity: Affinity | None = None

@@ -64,7 +64,8 @@ def flag_outage(error: Error) -> Error:
     is_ours = any(isinstance(link, HoldfastError) for chain in chains for link in chain)
     # Never flag a cancellation (which is not an Exception), or an error caused by Holdfast.
     if isinstance(error, Exception) and not is_ours:
-        # Flag a group if any member shows an outage: that address or fallback model may recover.
+        # Flag an exception group if any member shows an outage. Each member stands for one address
+        # or fallback model, and it is enough if one of them recovers.
         chain = next(filter(_shows_outage, chains), None)
         if chain is not None:
             delay_ms = next(filter(None, map(_retry_after_ms_of, chain)), 0)

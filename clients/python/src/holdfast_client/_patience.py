@@ -41,7 +41,7 @@ class ResponseTimes:
             self._longest = sorted([min(response_ms, LONGEST_RESPONSE_MS), *others_ms]), now()
 
     def should_move_after(self, response_ms: float) -> bool:
-        """Whether later calls should start at the next endpoint, to leave a single slow node."""
+        """Whether later calls should start at the next endpoint, in case only one node is slow."""
         if response_ms <= SLOW_MS or now() - self._moved_at < MOVE_INTERVAL_MS:
             return False
         self._moved_at = now()

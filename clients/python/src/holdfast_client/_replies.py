@@ -10,7 +10,8 @@ from urllib.parse import unquote
 
 from ._rows import Reply
 
-# A node's JSON response below /v1/namespaces has one of these, except item values and exports.
+# A node's JSON response below /v1/namespaces has at least one of these members. Item values and
+# exports are the exceptions.
 MEMBERS = {"revision", "items", "results", "tasks", "epoch", "last_seq", "seq", "parts", "more"}
 MEMBERS |= {"deleted", "next_batch"}
 ITEM = re.compile(r"/v1/namespaces/[^/]+/items/(.+)")
@@ -19,7 +20,10 @@ WITHOUT_BODY = re.compile(r"DELETE |POST .*/(touch|release)$|POST /v1/namespaces
 
 
 class ItemsReply(Reply):
-    """A response to `read_items`, which a call returns if its GET of an item lost its headers."""
+    """A response to `read_items`.
+
+    A GET of an item returns this if a gateway stripped its headers, and the item was read again.
+    """
 
 
 def is_from_node(

@@ -369,7 +369,10 @@ class Rewind:
 
 @dataclass(frozen=True)
 class Draft:
-    """Keep the draft's first `from_` parts, and append `parts`. A draft with no parts has ended."""
+    """An update of a draft.
+
+    Keep the draft's first `from_` parts, and append `parts`. If no parts remain, it has ended.
+    """
 
     id: str
     from_: int
@@ -430,7 +433,10 @@ def _converter_of(name: str) -> Callable[[Any], Any] | None:
 
 @functools.cache
 def _members_of(kind: Any) -> list[tuple[str, str, str, Callable[[Any], Any] | None]]:
-    """Returns, per field of `kind`: its name, JSON key, JSON key if base64, and converter."""
+    """Describes how to load each field of `kind`.
+
+    Each tuple has the field's name, its JSON key, its JSON key for base64 data, and its converter.
+    """
     names = [field.name for field in dataclasses.fields(kind)]
     return [(name, name.removesuffix("_"), f"{name}_base64", _converter_of(name)) for name in names]
 

@@ -34,7 +34,7 @@ class Endpoint:
 
     @property
     def url_with_port(self) -> str:
-        """The URL with an explicit port, for HOLDFAST_ENDPOINTS, where no port would mean 7080."""
+        """The URL with an explicit port. In HOLDFAST_ENDPOINTS, a missing port would mean 7080."""
         host = self.authority.removesuffix(f":{self.port}")
         return f"{self.scheme}://{host}:{self.port}{self.prefix}"
 
@@ -107,7 +107,10 @@ def authorization_of(token: object, name: str) -> str | None:
 
 
 def authorizer_of(token: Any) -> Callable[[bool], str | None]:
-    """Returns a getter for the Authorization header. Passing True asks for a fresh token."""
+    """Returns a function that returns the Authorization header.
+
+    Call that function with True to ask for a fresh token.
+    """
     if not callable(token):
         authorization = authorization_of(token, "token")
         return lambda refresh: authorization

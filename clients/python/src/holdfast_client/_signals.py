@@ -43,7 +43,10 @@ def handling_signals(callback: Callable[[], object]) -> Iterator[None]:
 
 
 def _before_fork() -> None:
-    """Blocks the signals during a fork, or the child could lose one before _restore() has run."""
+    """Blocks SIGINT and SIGTERM during a fork.
+
+    Otherwise, a signal to the child could be lost before _restore() has reset its handlers.
+    """
     if _replaced:
         _forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, NUMBERS)
 

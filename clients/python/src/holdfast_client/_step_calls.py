@@ -154,7 +154,10 @@ class _Shield:
 
 
 def _outcome_of(body: asyncio.Task[Outcome]) -> Outcome:
-    """Returns the step's outcome. Re-raises a cancellation, so a loop's shutdown fails no step."""
+    """Returns the outcome of the step's body.
+
+    If a cancellation ended the body, re-raises it, so that a loop's shutdown fails no step.
+    """
     # Release the task if a KeyboardInterrupt escaped from the body: the loop has already raised it.
     if body.exception() is not None:
         return Outcome(error=Release())
@@ -166,7 +169,8 @@ def _outcome_of(body: asyncio.Task[Outcome]) -> Outcome:
 
 async def arun_step(steps: Steps, name: str, work: Work, retries: Retries) -> Any:
     async with _apending(steps, "step", name, work, retries):
-        # Defer cancellation until the outcome is delivered, so a replay sees it at that point too.
+        # Defer the caller's cancellation until the step's outcome is delivered. A replay then sees
+        # the cancellation at the same point.
         with _Shield() as shield:
             if (step := steps.begin(name)) is not None:
                 body = thread.spawn(_aexecute(step, work))
