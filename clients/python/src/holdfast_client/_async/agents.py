@@ -39,7 +39,10 @@ class AsyncAgents:
         return load(AgentRow, (await call(self._scope, operation, fields)).body)
 
     async def put(self, id: str, **fields: Unpack[opt.AgentWrite]) -> AgentRow:
-        """Creates or replaces the agent. Safe at each startup: an operator's pause is kept."""
+        """Creates or replaces the agent.
+
+        An operator's pause is kept, so an application can safely call this at each startup.
+        """
         return await self._write("PUT", id, fields)
 
     async def patch(self, id: str, **fields: Unpack[opt.AgentWrite]) -> AgentRow:
@@ -47,7 +50,10 @@ class AsyncAgents:
         return await self._write("PATCH", id, fields)
 
     async def delete(self, id: str, **options: Unpack[opt.ConditionsWrite]) -> bool:
-        """Deletes the agent. False if it is absent. Raises Conflict if it has tasks or workers."""
+        """Deletes the agent. Returns False if it did not exist.
+
+        Raises Conflict if the agent has tasks or workers.
+        """
         operation = build.plain("DELETE", _path_of(id), options, check.CONDITIONS, check.WRITE)
         return await call_unless_absent(self._scope, operation, options) is not None
 

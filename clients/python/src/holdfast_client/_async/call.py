@@ -65,8 +65,8 @@ async def _attempts(
                 if isinstance(second, Reply) and names_item(second.body, key):
                     return ItemsReply(second.status, second.headers, second.body)
                 outcome = state.note_missing_headers(outcome)
-            # After a timeout, keep the request slot, so that the retry is not queued. Only the
-            # retry's longer timeout lets the client measure how slow the cluster has become.
+            # After a timeout, keep the request slot, so that the retry does not wait in the queue.
+            # The retry has a longer timeout, which the client needs to measure a slow cluster.
             if not outcome.is_timeout:
                 turn.leave()
             retry_at = state.plan_retry(outcome)
@@ -89,7 +89,11 @@ async def call(
     options: Options,
     renew: Callable[[float], Operation] | None = None,
 ) -> Reply:
-    """Runs the call. `renew` rebuilds the operation for a retry, given the last attempt's start."""
+    """Sends the operation, with retries, and returns the reply.
+
+    Before each retry, `renew` gets the failed attempt's start time, and returns the operation to
+    send next.
+    """
     state = Call(scope, operation, options)
     if (hook := scope.cluster.around_request) is None:
         return await _attempts(state, operation, renew)

@@ -60,7 +60,10 @@ class AsyncClient:
     def lock(
         self, key: str, *, ttl_ms: float, wait_ms: float = 30_000
     ) -> AbstractAsyncContextManager[Lock]:
-        """Holds the lock on item `key`. Raises PreconditionFailed if not free within `wait_ms`."""
+        """Returns a context manager that holds the lock on item `key`.
+
+        Entering it raises PreconditionFailed if the lock is not free within `wait_ms`.
+        """
         return hold(self._scope, key, ttl_ms, wait_ms)
 
     def changes(self, **filters: Unpack[opt.ChangeFilters]) -> AsyncGenerator[ChangeFrame]:

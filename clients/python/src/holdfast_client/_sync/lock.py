@@ -34,14 +34,15 @@ def _take(
     """Acquires the lock. Returns it, and the time from which its TTL must be counted."""
     options = {"ttl_ms": ttl_ms, "if_none_match": "*"}
     operation = build.write_item("PUT", key, socket.gethostname(), options, {})
-    # With `affinity`, this request uses a connection that the release can reuse. It stays out of
-    # the "locks" queue, where it would delay renewals and releases.
+    # With `affinity`, this request uses a connection that the lock's release can reuse. The request
+    # does not use the "locks" queue, where it would delay renewals and releases.
     operation = replace(operation, affinity=affinity)
     backoff = Backoff()
     while True:
         try:
             since = now()
-            # The TTL counts from the call's start: a retry may get the first attempt's response.
+            # Count the TTL from the start of the call. The first attempt may have taken the lock,
+            # even if only a retry gets the response.
             lock = Lock(key, (call(scope, operation, {})).body["revision"])
             if now() - since > ttl_ms / 3:
                 since = now()

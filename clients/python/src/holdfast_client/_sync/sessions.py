@@ -88,7 +88,7 @@ class Sessions:
         return load(Trim, (call(self._scope, operation, options)).body)
 
     def events(self, id: str | None, **filters: Unpack[opt.EventFilters]) -> Rows[Event]:
-        """Lists the events, oldest first. Reading raises NotFound if the session is absent."""
+        """Lists the events, by default oldest first. A missing session raises NotFound on read."""
         return Rows(self._scope, _path_of(id, "/events"), Event, filters, EVENT_FILTERS)
 
     def list(self, **filters: Unpack[opt.SessionFilters]) -> Rows[SessionRow]:

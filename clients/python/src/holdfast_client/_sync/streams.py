@@ -76,7 +76,8 @@ def batches(
     # Proxies may drop Last-Event-ID, so also send the id in the query. Old nodes (format version 2)
     # reject that parameter, which clears this flag.
     knows_query = True
-    knows_heartbeat = True  # False after a 400: nodes up to 0.6.0 reject `heartbeat_ms`.
+    # Nodes up to 0.6.0 reject `heartbeat_ms` with a 400, which clears this flag.
+    knows_heartbeat = True
     silence = SilenceLimit()
     while True:
         headers = {"accept": "text/event-stream"} | ({"last-event-id": last_id} if last_id else {})
@@ -102,7 +103,8 @@ def batches(
             else:
                 knows_query = False
             continue
-        knows_heartbeat = True  # Send it again: the next connection may reach a newer node.
+        # Send `heartbeat_ms` again, because the next connection may reach a newer node.
+        knows_heartbeat = True
         if isinstance(failure.cause, InvalidArgument):
             raise failure.cause
         if attempts.should_refresh_token(failure):

@@ -65,7 +65,10 @@ class Tasks:
     def wait(
         self, id: str, *, wait_ms: float = math.inf, **options: Unpack[opt.CallOptions]
     ) -> TaskRow:
-        """Returns the task once it has ended, with any status, or unfinished after `wait_ms`."""
+        """Waits until the task has ended, with any status, and returns it.
+
+        If `wait_ms` passes first, returns the unfinished task.
+        """
         path = build.path_of("tasks", id)
         check.limit_ms(wait_ms, "wait_ms")
         check.keywords(options, check.CALL)
@@ -109,7 +112,10 @@ class Tasks:
         return load(StepRecord, (call(self._scope, operation, options)).body)
 
     def steps(self, id: str, **filters: Unpack[opt.StepFilters]) -> Rows[StepRecord]:
-        """Lists the task's stored steps and waits, sorted by kind and name. Omits internal ones."""
+        """Lists the task's stored steps and waits, sorted by kind and name.
+
+        Omits the records that the client library stores for its own use.
+        """
         path = f"{build.path_of('tasks', id)}/steps"
         return Rows(self._scope, path, StepRecord, filters, STEP_FILTERS, _is_of_handler)
 
