@@ -26,16 +26,17 @@ DEEPEST_RESULT = 58
 """The maximum nesting of a child's result, so that it still fits inside the parent's request."""
 
 EFFECTS_KEPT = {"type": "effects-kept", "message": "the handler returned after its cancellation"}
-"""A cancelled child commits its effects with this error. Its `attempts` then show that it did."""
+"""A cancelled child commits its effects with this error, so its `attempts` show that commit."""
 
 Item = TypeVar("Item")
 Result = TypeVar("Result")
 
 
 def status_of(child: TaskRow | None, wait_end: datetime | None) -> str | None:
-    """Returns the status of the child's outcome, or None if it must finish or be restarted first.
+    """Returns the status of the child's outcome.
 
-    `wait_end` is when the parent's wait ended, or None if the parent is still waiting.
+    Returns None if the child has not ended, or must be restarted. `wait_end` is when the parent's
+    wait ended, or None if the parent is still waiting.
     """
     if child is None:
         return "cancelled"  # The child was erased.
@@ -52,7 +53,8 @@ def status_of(child: TaskRow | None, wait_end: datetime | None) -> str | None:
 
 def may_have_descendants(row: TaskRow) -> bool:
     """True if the task may have unfinished descendants."""
-    # `children` counts one level. Deeper levels are known to have ended only if the task succeeded.
+    # `row.children` counts only direct children. Their descendants are known to have ended only if
+    # the task succeeded.
     return bool(row.children or (row.status != "succeeded" and row.steps))
 
 

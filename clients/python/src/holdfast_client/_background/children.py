@@ -108,7 +108,11 @@ class Children:
                 raise InvalidArgument("name", problem)
 
     async def _copy(self, store: Store, key: str, count: int) -> list[ChildOutcome] | None:
-        """Stores the outcomes as steps, so that retrying a child cannot change a later replay."""
+        """Stores the children's outcomes as steps, and returns them.
+
+        A replay uses the stored outcomes, so retrying a child later cannot change them. Returns
+        None if the parent must wait.
+        """
         stored: list[Entry] = []
         unstored: deque[Entry] | None = None
         while len(stored) < count:

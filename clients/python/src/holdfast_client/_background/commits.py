@@ -18,7 +18,8 @@ from . import thread
 FOREVER = {"deadline_ms": math.inf}
 SHARED_OPERATIONS = 256
 SHARED_BYTES = 256 << 10  # Small enough that a transaction's new tasks fit in one log entry.
-MOST_GROUPS = 4  # Shared transactions in flight. Further commits queue up for the next one.
+# The maximum number of shared transactions in flight. Further commits wait in a queue.
+MOST_GROUPS = 4
 MOST_ALONE = 32
 
 
@@ -93,7 +94,10 @@ class Commits:
         self._turns = asyncio.Semaphore(MOST_ALONE)
 
     async def send(self, operations: list[Operation]) -> None:
-        """Commits one task's operations. Raises only if they fail in a request of their own."""
+        """Commits one task's operations, if possible in a transaction shared with other tasks.
+
+        Raises only the error of a request that contained no other task's operations.
+        """
         size = sum(len(each.path) + len(each.body or b"") for each in operations)
         if len(operations) <= SHARED_OPERATIONS and size <= SHARED_BYTES:
             self._queue.append(commit := _Commit(operations, size))
@@ -131,7 +135,11 @@ class Commits:
                     resolve(commit.is_stored, True)
 
     def _note_failure(self, group: _Group, error: Exception) -> None:
-        """Retries a failed group's commits, regrouped or singly. A lone commit gets `error`."""
+        """Handles the failure of a shared transaction.
+
+        If the group has only one commit, that commit fails with `error`. Otherwise, each commit is
+        resent, either in a new group or in its own request.
+        """
         if len(group.commits) == 1:
             group.commits[0].is_stored.set_exception(error)
             return

@@ -24,13 +24,14 @@ from .steps import GRACE_S
 from .suspects import SUSPECT_DELAY_MS, Suspects
 
 LONGEST_START_MS = 10  # How long the next poll waits for the previous poll's handlers to start.
-# Counted from the end of the grace period: the time to finish sending outcomes, and to shut down.
+# Time limits from the end of the grace period: LAST_ENDS_MS for sending the last outcomes, and
+# LEAVE_MS for the whole shutdown.
 LAST_ENDS_MS = 2500
 LEAVE_MS = 5000
 # When the worker is closing, steps may start only during this fraction of the grace period, which
 # lets short handlers finish.
 STEPS_SHARE_OF_GRACE = 0.1
-# By stop reason: how long a stopped handler may keep running before the worker logs a warning.
+# Maps a stop reason to how long the handler may keep running before the worker logs a warning.
 STUCK_AFTER_S = {"lost": 5, "cancelled": 30, "ended": GRACE_S}
 
 
@@ -163,7 +164,11 @@ class Dispatcher:
             self._waiting[run] = registration
 
     async def _prepare(self, run: Run, is_suspect: bool) -> None:
-        """Makes the requests that must precede the handler. Polls continue meanwhile."""
+        """Makes the requests that must finish before the handler starts. Polls continue meanwhile.
+
+        Reads how long the task has waited for its provider, if it may have waited. For a suspect
+        (see suspects.py), also waits until the other suspects are released.
+        """
         try:
             if run.may_have_waited:
                 run.waited_ms = await read_waited_ms(self.scope, run.row)
@@ -178,7 +183,10 @@ class Dispatcher:
         return now() >= self._last_step_at
 
     async def start_accepted(self) -> None:
-        """Starts the handlers, and waits briefly so that the next poll can carry early results."""
+        """Starts the accepted tasks' handlers, and waits briefly until they have begun.
+
+        The results of fast handlers can then be sent with the next poll.
+        """
         self._start_waiting()
         have_begun = asyncio.Event()
         self._handlers.after_launches(lambda: thread.soon(have_begun.set))

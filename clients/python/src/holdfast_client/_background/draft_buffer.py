@@ -17,7 +17,7 @@ class DraftBuffer:
     def __init__(self, scope: Scope, session_path: str, id: str, session_epoch: int | None) -> None:
         self.scope = scope
         self.mutex = threading.RLock()
-        """Guards appends to `parts`, and `is_scheduled` until the draft is stopped."""
+        """Guards appends to `parts`. Also guards `is_scheduled` until the draft is stopped."""
         self.parts: list[bytes] = []
         self.is_scheduled = False
         """True while the sender has the draft queued or in flight, and so will see new parts."""
@@ -25,8 +25,8 @@ class DraftBuffer:
         self.needs_end = False
         self.was_sent = False
         self.goes_alone = False
-        # Only drafts with equal auth tokens share a request. With a token function, this is `self`
-        # (equal to no other) until the token is known.
+        # Drafts share a request only if their auth tokens are equal. While a token function has not
+        # yet returned the token, `self` stands in for it, so the draft shares no request.
         self.token: object = self if scope.cluster.has_token_function else None
         self.confirmed = 0
         """How many parts the nodes have acknowledged."""

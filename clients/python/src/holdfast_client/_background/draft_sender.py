@@ -27,15 +27,16 @@ from . import thread
 from .draft_buffer import DraftBuffer, Update
 
 INTERVAL_MS = 50
-# If ticks fire late, the process lacks CPU time, so the interval grows to leave more for starting
-# tasks. For every COSTLY_DRAFTS drafts in a tick, it grows by the amount by which the average
-# lateness exceeds USUAL_LATENESS_MS.
+# If timer ticks fire late, the process lacks CPU time. The interval then grows, which leaves more
+# CPU time for starting tasks. The increase is the average lateness above USUAL_LATENESS_MS, once
+# for every COSTLY_DRAFTS drafts in the tick.
 COSTLY_DRAFTS = 40
 USUAL_LATENESS_MS = 2
 LONGEST_INTERVAL_MS = 500
 MOST_REQUESTS = 16
 BATCH_DRAFTS = 256
-BATCH_BYTES = 256 << 10  # Not counting the ids. Well below the 1 MiB limit of many proxies.
+# The size limit of a batch, without the drafts' ids. Well below the 1 MiB limit of many proxies.
+BATCH_BYTES = 256 << 10
 
 
 def sender_of(cluster: Cluster) -> "DraftSender":
@@ -187,7 +188,10 @@ class DraftSender:
                 self._finish(update, update.count)
 
     def _drop_stopped(self, updates: list[Update]) -> list[Update]:
-        """Removes the parts of stopped drafts before each attempt. Cancels if nothing is left."""
+        """Removes the updates that would send parts of a stopped draft. Runs before each attempt.
+
+        Raises CancelledError if no update is left, which abandons the request.
+        """
         wanted = []
         for update in updates:
             if update.is_wanted:
@@ -233,7 +237,7 @@ class DraftSender:
             self._note_result(update, result)
 
     def _send_separately(self, updates: list[Update], *, is_route_served: bool) -> None:
-        """Resends a failed batch's drafts one by one, so that each gets its own result."""
+        """Resends each draft of a failed batch in its own request, to get its own result."""
         if not is_route_served:  # An older node or a proxy rejects batches, so pause batching.
             self._batches_from = now() + UPGRADE_CHECK_MS
         for update in reversed(updates):
@@ -256,7 +260,11 @@ class DraftSender:
         self._finish(update, draft.confirmed)
 
     def _finish(self, update: Update, covered: int) -> None:
-        """Schedules the draft again if its end is still unsent, or it has over `covered` parts."""
+        """Finishes an update, and schedules its draft again if there is more to send.
+
+        A stopped draft is scheduled if it still needs the request that ends it. Any other draft is
+        scheduled if it has more than `covered` parts.
+        """
         draft = update.draft
         with draft.mutex:
             if update.count == 0:

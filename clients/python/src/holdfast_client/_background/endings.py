@@ -6,7 +6,7 @@ from typing import Any, TypeVar
 from .. import _checks as check
 from .._errors import HoldfastError, StepMisuse
 
-# Statuses for which a retry is useless. Other rejections depend on the cluster's state.
+# A retry cannot fix these HTTP statuses. Other rejections depend on the cluster's state.
 NEVER_STORED = (400, 413, 414)
 
 Error = TypeVar("Error", bound=BaseException)
@@ -75,7 +75,10 @@ def find_error(error: BaseException, kind: type[Error]) -> Error | None:
 
 
 def outcome_of_refusal(subject: str, error: HoldfastError) -> Outcome:
-    """Converts the rejection of a step or wait to a failure that names `subject` and any remedy."""
+    """Returns the failed outcome for a step or wait that the cluster has refused to store.
+
+    The message names `subject` (the step or wait), and suggests a remedy if there is one.
+    """
     is_full, remedy = error.type == "steps-full", ""
     if is_full:
         remedy = "; continue in a new task"

@@ -19,7 +19,10 @@ def is_patched() -> bool:
 
 
 def keep_hub_alive(future: Future[Any]) -> None:
-    """Runs a timer until `future` is done, or gevent would raise LoopExit while greenlets wait."""
+    """Keeps a gevent timer pending until `future` is done.
+
+    Without a pending event, gevent raises LoopExit in greenlets that wait for a native thread.
+    """
 
     def watch() -> None:
         while not future.done():

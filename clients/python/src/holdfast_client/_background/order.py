@@ -17,10 +17,12 @@ from dataclasses import dataclass, field
 from .._time import has_passed, now, seconds_until
 from . import thread
 
-# In a replay, how long later outcomes are held back for a stored step that is not called yet.
+# In a replay, an outcome is held back until the handler has called all steps that were stored
+# before it. PATIENCE_MS is how long the handler may be idle before that wait is given up.
 PATIENCE_MS = 1000
 THREAD_TURN_MS = 5
-# The length of a Turn in loop iterations: gather() and task groups need several to run a branch.
+# How many event loop iterations a Turn lasts. gather() and task groups need several iterations to
+# resume a branch.
 LOOP_TURN_ITERATIONS = 20
 
 
@@ -28,7 +30,7 @@ LOOP_TURN_ITERATIONS = 20
 class Turn:
     seq: int = 0
     commits: int = 0
-    """Order._commits when this was queued. Commits numbered below it may have a lower seq."""
+    """How many commits had begun when this turn was queued. Any of them may get a lower seq."""
     granted: Future[None] = field(default_factory=Future)
     thread_id: int | None = None
     ends_at: float = math.inf
@@ -94,7 +96,11 @@ class Order:
 
     @contextmanager
     def committing(self) -> Iterator[None]:
-        """Wraps a record's commit, so that no outcome overtakes one whose response is slower."""
+        """Wraps the request that commits a record.
+
+        Responses can arrive out of order, so outcomes that this record may precede are held back
+        until the request has ended.
+        """
         with self._mutex:
             number = self._commits
             self._commits += 1
@@ -151,7 +157,10 @@ class Order:
             asyncio.get_running_loop().call_soon(self.end_in_loop, turn, iterations - 1)
 
     def hold_in_loop(self) -> None:
-        """Delays the next delivery if none is active, so other branches can call steps first."""
+        """Delays the next delivery by LOOP_TURN_ITERATIONS, unless a delivery is in progress.
+
+        This lets the handler's other branches call their steps first.
+        """
         with self._mutex:
             if self._current is None:
                 self._current = Turn()

@@ -46,7 +46,10 @@ def print_failure(task: TaskRow, error: BaseException) -> None:
 
 
 def _words_of(error: BaseException) -> str:
-    """Formats class, status and code. The code is untrusted, so only a plain word is shown."""
+    """Formats the error's class name, HTTP status and error code.
+
+    The code is untrusted text, so it is included only if it is a single short word.
+    """
     name, failure = type(error).__name__, connection_failure_of(error)
     code = failure[0] if failure else vars(error).get("code")
     words = [str(each) for each in (status_of(error), code) if isinstance(each, str | int)]
@@ -55,7 +58,10 @@ def _words_of(error: BaseException) -> str:
 
 
 def _frames_of(chain: Chain) -> list[str]:
-    """Formats stack frames outside this package, innermost first, of the first error with any."""
+    """Formats the stack frames outside this package, innermost first.
+
+    Uses the first error in `chain` that has such frames.
+    """
     for error in chain:
         frames = [
             f"    at {frame.f_code.co_name} ({frame.f_code.co_filename}:{line})"

@@ -32,7 +32,8 @@ async def read_waited_ms(scope: Scope, task: TaskRow) -> float | None:
     attempts = (load(TaskRow, reply.body).attempts or [])[1 - task.attempt :]
     first = next((each for each in attempts if each.error and each.error.type == OUTAGE_TYPE), None)
     if first is None and attempts and task.attempt >= task.max_attempts:
-        # The last attempt cannot record an outage by failing, so count from the previous failure.
+        # Failing the last attempt would end the task, so that attempt cannot record an outage.
+        # Count from the previous attempt's failure instead.
         first = attempts[-1]
     if first is None or task.started_at is None:
         return None

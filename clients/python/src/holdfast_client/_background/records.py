@@ -26,7 +26,10 @@ async def read_records(run: "Run", **filters: Any) -> list[StepRecord]:
 async def write_record(
     run: "Run", name: str, operations: Sequence[Operation]
 ) -> tuple[int, StepRecord | None]:
-    """Commits a step's record and effects. Returns (seq, None), or (seq, record) if it existed."""
+    """Commits a step's record and effects, and returns (the record's seq, None).
+
+    If a record with this name already exists, returns (its seq, that record) instead.
+    """
     request = replace(transaction_of(operations), kind="repeatable")
     try:
         reply = await call(run.scope.unfenced(), request, {"deadline_ms": math.inf})

@@ -24,7 +24,7 @@ DEFAULT_TTL_MS = 15_000
 USUAL_WAIT_MS = 2000
 LONGEST_WAIT_MS = 30_000  # The long-poll limit if the lease is longer than the default.
 # The long-poll time while a stopped handler or an isolated task (suspects.py) runs. It is short
-# because the worker can take more tasks afterwards, but a waiting poll would not notice.
+# because the worker can take more tasks once that handler ends, but must ask in a new poll.
 SHORT_WAIT_MS = 200
 
 
@@ -78,9 +78,11 @@ class Registration:
         self._settings = owner.settings
         self._path = f"agents/{owner.settings.agent_id}/instances/{name}"
         self._capacity = capacity
-        # Wait at most a quarter of the lease for a slow node: the long poll takes up to a third.
+        # Wait at most a quarter of the lease for a slow node, because the long poll itself may
+        # already take a third of the lease.
         self._affinity = Affinity(owner.settings.ttl_ms / 4)
-        # Held runs by task id, until their outcome is acknowledged or the cluster stops them.
+        # Maps a task id to its run. An entry stays until the cluster has acknowledged the run's
+        # outcome, or has told the worker to stop the task.
         self._holding: dict[str, Run] = {}
         self._completions: dict[Run, _Completion] = {}
         self._completion_bytes = 0
@@ -202,8 +204,8 @@ class Registration:
         for run in [*self._completions]:
             if self._named.get(run.row.id) is run:
                 del self._named[run.row.id]
-            # If the run is no longer held, send its completion separately. The response's `stop`
-            # has only task ids, so its rejection could be mistaken for that of a later run.
+            # If the run is no longer held, send its completion separately. A poll's response
+            # rejects a completion by task id alone, and that id may now belong to a later run.
             else:
                 self._settle(run, is_stored=False)
         self._carried = [*self._completions]
@@ -259,8 +261,9 @@ class Registration:
         for data in tasks:
             self._accept(load(TaskRow, data))
         if len(self._holding) > MOST_HELD:
-            # To stay within MOST_HELD, forget tasks whose completion was rejected and that were not
-            # returned. They are no longer ours: a poll returns assigned tasks before new ones.
+            # To stay within MOST_HELD, forget each task whose completion was rejected, unless this
+            # poll has delivered the task again. A poll delivers this instance's own tasks before
+            # new ones, so a task that is missing is no longer assigned to it.
             assigned = {data["id"] for data in tasks}
             for run in self._carried:
                 if run.row.id not in assigned:

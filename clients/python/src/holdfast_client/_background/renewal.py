@@ -19,7 +19,7 @@ def renewal_of(lock: Lock, ttl_ms: float, affinity: Affinity) -> Operation:
 
 
 async def _renew(scope: Scope, operation: Operation) -> float | None:
-    """Renews the lock. Returns when the successful call began, or None if the lock is gone."""
+    """Renews the lock. Returns the successful call's start time, or None if the lock is gone."""
     backoff = Backoff()
     while True:
         began = now()

@@ -81,7 +81,7 @@ class Run:
 
     @property
     def effects(self) -> Operations:
-        """The task's effects. Created lazily, like `stopping`, as most handlers need neither."""
+        """The task's effects. They are created on first use, because most handlers have none."""
         with self.mutex:
             if self._effects is None:
                 self._effects = Operations()
@@ -257,7 +257,10 @@ class Run:
             return None
 
     def _delay_ms(self, own_ms: float | None) -> float | None:
-        """Returns the longer of `own_ms` and the steps' backoff, or None for the task's default."""
+        """Returns the longer of two retry delays: `own_ms`, and the backoff of the failed steps.
+
+        Returns None if neither is set, so that the task's own backoff applies.
+        """
         delays = [own_ms, self.steps.backoff_ms if self.steps else None]
         return max((each for each in delays if each is not None), default=None)
 
@@ -286,7 +289,11 @@ class Run:
     async def _fail(
         self, error: BaseException, *, is_final: bool, outage_delay_ms: int | None = None
     ) -> None:
-        """Fails the attempt. With `outage_delay_ms`, it records the start of a provider outage."""
+        """Fails the attempt.
+
+        If `outage_delay_ms` is given, the error is stored with the type OUTAGE_TYPE, which marks
+        the start of a provider outage. The retry is then delayed by at least that time.
+        """
         choices: dict[str, Any] = {**error.choices} if isinstance(error, Fail) else {}
         described = self.describe(error)
         if outage_delay_ms is not None:

@@ -3,8 +3,8 @@
 Frameworks may swallow exceptions. So the first reason to end the run is recorded here, and the
 worker reports it whatever the handler does afterwards. The handler's threads and the background
 thread share this state under the run's mutex. Requests run in the background thread, and report
-their results only through this state. They add to the history, and set the backoff, the retried
-errors and the children's outcomes, without the mutex.
+their results only through this state. Requests do not take the mutex to add to the history, or to
+set `backoff_ms`, `_retried` and `_children`.
 """
 
 import asyncio
@@ -102,7 +102,8 @@ class Steps:
         self._pending: set[tuple[StepKind, str]] = set()
         self._bodies: set[asyncio.Task[Outcome]] = set()
         self._requests: set[Future[None]] = set()
-        # New steps and waits first wait for this request, which loads records or stores a failure.
+        # The request that loads the records or stores a step's failure. A new step or wait begins
+        # only when this request has finished.
         self._ready: Future[None] | None = None
         self._in_order = asyncio.Lock()
         self._ending: Outcome | Suspension | None = None
@@ -117,7 +118,10 @@ class Steps:
         return self._history if self._is_loaded else None
 
     def load(self) -> Future[None] | None:
-        """Starts loading the records, once. Returns the request to wait for, if there is one."""
+        """Starts loading the task's stored records, unless they are loaded or being loaded.
+
+        Returns the request that a new step or wait must wait for, or None.
+        """
         with self._run.mutex:
             if self._ready is None and not self._is_loaded:
                 self._ready = self._request(self._load)
@@ -243,7 +247,10 @@ class Steps:
             return self._request(self._commit, step, value, [record, *effects])
 
     def turn_of(self, name: str) -> Future[None] | None:
-        """Returns a future that resolves when step `name` may take its outcome, or None."""
+        """Returns a future that resolves when step `name` may take its outcome.
+
+        Returns None if no outcome is queued for that step.
+        """
         with self._run.mutex:
             return self._turns[name].granted if name in self._turns else None
 
@@ -352,7 +359,10 @@ class Steps:
             return None
 
     def _failure_of(self, name: str, error: BaseException) -> StepFailed:
-        """Builds a StepFailed. Truncates its texts as a node does, so a replay sees the same."""
+        """Builds a StepFailed from `error`.
+
+        Truncates the type and message as a node does, so that a replay raises an equal failure.
+        """
         texts = self._run.describe(error) or {}
         type = _truncate(re.sub(r"[\0-\x1f\x7f-\x9f]", "", texts.get("type") or ""), LONGEST_TYPE)
         failure = StepFailed(name, type, _truncate(texts.get("message") or "", LONGEST_MESSAGE))
@@ -390,9 +400,10 @@ class Steps:
     async def _write(
         self, name: str, operations: list[Operation], deliver_to: str | None = None
     ) -> StepRecord | None:
-        """Commits a record. If one with this name already exists, returns that record instead.
+        """Commits the step record `name`. Returns the existing record if there is one, else None.
 
-        With `deliver_to`, queues that step's outcome for delivery in the order of this record.
+        `deliver_to` names a step whose outcome this record stores. If that step is still pending,
+        its outcome is queued for the handler, in the position of this record's seq.
         """
         with self.order.committing():
             seq, existing = await write_record(self._run, name, operations)
@@ -495,7 +506,11 @@ class Steps:
 
     # The methods from here on run in the background thread.
     def _advance(self) -> None:
-        """Once no step or request is pending, stops the handler, or ends the run if it returned."""
+        """Moves the run toward its end, once no step, wait or request is pending.
+
+        If the handler has returned, this calls settle()'s callback. Otherwise, if a reason to end
+        the run is recorded, this asks the handler to stop.
+        """
         run, later = self._run, asyncio.get_running_loop().call_later
         with run.mutex:
             if run.has_returned:
@@ -546,7 +561,10 @@ class Steps:
             self._advance()
 
     def close(self) -> Outcome | Suspension | None:
-        """Cancels all requests. Returns any recorded outcome, which overrides the handler's."""
+        """Cancels all requests, and returns the recorded reason to end the run, or None.
+
+        That reason overrides the handler's own outcome.
+        """
         with self._run.mutex:
             self._cancel_requests()
             self._history.outcomes.clear()

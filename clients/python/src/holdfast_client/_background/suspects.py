@@ -39,12 +39,15 @@ class Suspects:
         release.add_done_callback(self._releases.discard)
 
     async def wait_for_releases(self) -> None:
-        """Awaits the other suspects' release, so that a crash cannot use their last attempt."""
+        """Waits until the worker has released the other suspects.
+
+        A crash caused by the isolated suspect then cannot use up their last attempt.
+        """
         while self._releases:
             await asyncio.wait(self._releases)
 
     def note_start(self, run: Run) -> None:
-        """Starts the `isolate_ms` period with the suspect's handler, not while it is queued."""
+        """Starts the `isolate_ms` period when the isolated suspect's handler starts."""
         if run is self._chosen:
             self._isolated_until = now() + self._isolate_ms
 
