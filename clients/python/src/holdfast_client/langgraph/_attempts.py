@@ -49,7 +49,11 @@ class Attempt:
         return self
 
     def mark_interrupts(self, writes: Sequence[tuple[str, Any]]) -> list[Write]:
-        """Returns writes that timestamp new interrupts, so older answers cannot match them."""
+        """Returns writes that record the time of each new interrupt in `writes`.
+
+        An older answer without an interrupt id then cannot match the new interrupt. Returns no
+        writes if the thread had no open interrupt when the run began.
+        """
         return [
             Write(self._keys.interrupt(id), {}, must_be_new=True, or_skip=True)
             for channel, value in writes
@@ -61,7 +65,10 @@ class Attempt:
     def rewind(
         self, rows: list[Row[WritesRecord]], writes: list[PendingWrite]
     ) -> list[PendingWrite]:
-        """Returns the pending writes, minus this run's answers and answers without an id."""
+        """Returns the pending writes without the answers that this graph run has already given.
+
+        Also omits an answer that a `Command` gave without an interrupt id.
+        """
         counts = {task: len(value) for task, c, value in writes if c == RESUME and task != NO_TASK}
         answers = {
             task: Answer(id=id, index=counts.get(task, 0))

@@ -68,7 +68,10 @@ def place_of(config: RunnableConfig) -> Place:
 
 
 def user_of(config: RunnableConfig) -> str | None:
-    """Returns the run's user id, if any. Tolerates an invalid `user_id`: it can hold anything."""
+    """Returns the graph run's user id, or None.
+
+    An invalid `user_id` raises no error, because applications may put anything into that key.
+    """
     given, attempt = configurable_of(config).get("user_id"), attempt_of(config)
     if given is None:
         return None if attempt is None else attempt.user_id

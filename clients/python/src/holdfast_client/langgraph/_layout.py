@@ -42,7 +42,7 @@ class CheckpointRecord(TypedDict):
 class RunRecord(TypedDict):
     """The state of the thread when the task's first attempt began."""
 
-    # The id of the newest checkpoint, or "" if there was none or this graph run wrote it.
+    # The id of the newest checkpoint. "" if the thread had none, or if this graph run wrote it.
     base: str
     open: list[str]  # The ids of that checkpoint's open interrupts.
     answered: list[str]  # The ids of the open interrupts that the task answers.
@@ -56,7 +56,7 @@ class Answer(TypedDict):
 class WritesRecord(TypedDict):
     task_id: str
     task_path: str
-    # Per write: its index, channel, type and length in `data`.
+    # Each tuple has a write's index, channel, type, and length in `data`.
     writes: list[tuple[int, str, str, int]]
     data: Bytes  # The serialized values, one after the other.
     writer: NotRequired[str]
@@ -75,7 +75,10 @@ def last_segment_of(key: str) -> str:
 
 
 def just_after(key: str) -> str:
-    """Returns an exclusive upper bound that includes `key`. Keys have no character below "!"."""
+    """Returns an exclusive upper bound for a range whose last key is `key`.
+
+    No key of this layout lies between the two, because none has a character below "!".
+    """
     return key + "!"
 
 

@@ -42,10 +42,10 @@ def _is_same_task(writer: str, other: str) -> bool:
 
 
 def _open_interrupts(reader: Reader, rows: list[WritesRow], writer: str) -> Plan[dict[str, bool]]:
-    """Returns the open interrupts by id. A value is True if another step of this task raised it.
+    """Maps the id of each open interrupt to whether another step of this task raised it.
 
-    Omits those that `writer` itself raised. They can exist if an earlier attempt used a client that
-    stores no RunRecord.
+    Omits the interrupts that this graph run (`writer`) raised. Those can exist if an earlier
+    attempt used a client that stores no RunRecord.
     """
     finished = {row.value["task_id"] for row in rows if _is_output(row)}
     asking = [

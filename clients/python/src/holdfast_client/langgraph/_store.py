@@ -64,7 +64,10 @@ class HoldfastStore(BaseStore):
         return await arun(self._async_hf, self._plan(list(ops)), self._slot)
 
     def _slot(self, request: Request) -> asyncio.Semaphore:
-        """Picks a semaphore. Embedding has its own, so a slow model blocks no other requests."""
+        """Returns the semaphore that limits this kind of request.
+
+        Embedding calls have their own, so that a slow model does not block requests to the cluster.
+        """
         return self._limiter.aslot("model" if isinstance(request, Embed) else "cluster")
 
     def reindex(self, namespace: tuple[str, ...]) -> int:

@@ -87,7 +87,8 @@ class StoreIndex:
 
     def search(self, query: str, op: SearchOp) -> Plan[list[SearchItem]]:
         prefix, model = prefix_of(op.namespace_prefix), self._embeddings
-        # Only validates, so that a bad filter raises the same error as in a search without a query.
+        # Compile the filter only to validate it. A bad filter then raises the same error as in a
+        # search without a query.
         compile_filter(op.filter)
         check.integer()(op.offset, "offset")
         check.integer()(op.limit, "limit")
@@ -142,8 +143,8 @@ class StoreIndex:
             for row in page.items:
                 memory_of(Item, row)
             rows = [row for row in page.items if self._lacks_vectors(row.value)]
-            # If the batch fails, each memory is embedded separately below: the model may reject one
-            # text, or the batch size. Any other error is raised again there.
+            # Ignore a failure of the batch: the model may reject just one text, or the batch size.
+            # The loop below then embeds each memory separately, and raises any error that persists.
             with suppress(Exception):
                 yield from self.embed([row.value for row in rows])
             for row in rows:

@@ -33,7 +33,10 @@ class DumpedWrite(NamedTuple):
 
 
 class Writer:
-    """Builds write plans. Serializes values at once, since the graph keeps running meanwhile."""
+    """Builds the plans that store checkpoints and pending writes.
+
+    Values are serialized before a plan runs, because the graph keeps running and may change them.
+    """
 
     def __init__(self, serde: SerializerProtocol, cache: Cache, config: RunnableConfig) -> None:
         self._serde = serde
@@ -146,7 +149,10 @@ class Writer:
             self._cache.ends.set(prefix, end)
 
     def _write(self, first: list[Write], last: list[Write]) -> Plan[None]:
-        """Commits the writes, as the thread's user if the config (e.g. get_state()'s) has none."""
+        """Commits `first` and then `last`, as items of the config's user.
+
+        If the config has no user, as in get_state(), the items get the LangGraph thread's user.
+        """
         if not last:
             return
         entry = self._keys.entry
