@@ -46,7 +46,10 @@ class Log:
     async def read_events(
         self, limit: float, before_seq: int | None = None
     ) -> tuple[list[Event], int]:
-        """Returns up to `limit` newest items before `before_seq`, and the session's last seq."""
+        """Returns the events of the newest `limit` items, and the session's last seq.
+
+        With `before_seq`, only events with a lower seq are read.
+        """
         events: list[Event] = []
         last_seq = None
         rows = int(min(limit, MOST_ROWS))
@@ -73,7 +76,7 @@ class Log:
         return events[: None if limit == math.inf else int(limit)][::-1], last_seq or 0
 
     def add_in(self, tx: Operations, items: Sequence[Any]) -> list[int]:
-        """Adds the appends to `tx`, and returns the indexes of those operations."""
+        """Adds operations to `tx` that append `items` as events. Returns their indexes in `tx`."""
         events: list[NewEvent] = [{"type": EVENT_TYPE, "data": item} for item in items]
         return [
             tx.sessions.append(self._id, events[i : i + MOST_EVENTS], create=self._fields)

@@ -78,7 +78,10 @@ class HoldfastSession:
         return session
 
     async def get_items(self, limit: int | None = None) -> list[TResponseInputItem]:
-        """Returns the last `limit` items, oldest first. Default: the settings' limit, or all."""
+        """Returns the last `limit` items, oldest first.
+
+        `limit` defaults to that of `session_settings`. If neither is set, all items are returned.
+        """
         if limit is None and self.session_settings is not None:
             limit = self.session_settings.limit
         check.keywords({"limit": limit}, LIMIT)
