@@ -114,7 +114,8 @@ class _Backend(engine.JournalCallableOperationBackend[Policy]):
             kind, label = "model", ""
         elif isinstance(operation_id, engine.ToolsetCallToolId):
             # Calls from _InSteps use the kind `call` instead of `tool`. A worker of release 0.5.0
-            # does not replay them, and would fail on a leftover `tool` record.
+            # does not replay these calls, and would fail the task on a `tool` record that it has
+            # not replayed.
             kind, label = "call" if operation_id.toolset_id == LATE_TOOLSET else "tool", ""
         contexts = [each for each in cache_key if isinstance(each, ai.RunContext)]
         journal, steps = scope.journal(self._owner.name), steps_of(scope.task._run)
@@ -208,7 +209,10 @@ class _LateLeaf(ai.WrapperToolset[Any]):
 
 @dataclass
 class _InSteps(ai.WrapperToolset[Any]):
-    """Runs tools as steps if Pydantic AI does not: in custom toolsets, or those added mid-run."""
+    """Runs as steps the tools that Pydantic AI does not make durable itself.
+
+    These are the tools of custom toolsets, and of toolsets that are added during a run.
+    """
 
     owner: "HoldfastDurability"
 

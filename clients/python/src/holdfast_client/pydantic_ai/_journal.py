@@ -53,8 +53,8 @@ class Journal:
         self._history = History()
         # The names of stored steps, by kind ("model" or "tool") and model call number.
         self._stored: dict[tuple[str, int], set[str]] | None = None
-        # Steps whose stored answer was replayed for a different prompt, keyed by the fingerprint of
-        # the prompt for which it was stored.
+        # Maps a prompt's fingerprint to the step that stored the answer to that prompt. Has only
+        # the steps whose answer was replayed for a different prompt.
         self._displaced: dict[str, str] = {}
 
     @asynccontextmanager
@@ -131,7 +131,10 @@ class Journal:
             self._displaced[stored] = name
 
     def check_tools(self, steps: Steps, kind: str, name: str) -> None:
-        """Fails the task if the replay skips a stored tool call, or runs one rejected earlier."""
+        """Fails the task if a replay's tool calls differ from those of the earlier run.
+
+        The replay must neither skip a stored tool call, nor run one that the earlier run rejected.
+        """
         stored = self._stored or {}
         remedy = "its tool or approval has changed. Deploy the earlier code, and retry the task"
         if kind == "model":

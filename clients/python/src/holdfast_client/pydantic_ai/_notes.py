@@ -57,7 +57,10 @@ def _with_member(value: Any, key: Any, member: Any) -> Any:
 
 
 def _in_zone(value: datetime, key: str) -> datetime | None:
-    """Converts `value` to zone `key`. None if the zone is unknown or has another UTC offset."""
+    """Converts `value` to the time zone `key`.
+
+    Returns None if the zone is unknown, or if its UTC offset differs from that of `value`.
+    """
     try:
         local = value.astimezone(ZoneInfo(key))
     except (ZoneInfoNotFoundError, ValueError, OverflowError, OSError):

@@ -25,7 +25,8 @@ from ._deps import Snapshot
 from ._journal import Journal
 from ._notes import losses_of, notes_of, restore
 
-# A record's size and nesting limits: those of a request, minus the enclosing transaction's share.
+# A record's size and nesting limits. They are a little below the limits of a request, to leave room
+# for the transaction that contains the record.
 MOST_BYTES = (4 << 20) - 4096
 DEEPEST = 58
 
@@ -81,7 +82,10 @@ def _fits(record: Record) -> bool:
 
 
 def _may_call_function(context: OutputContext) -> bool:
-    """Whether the output type can run a function. `has_function` misses a `Choices` action."""
+    """Whether the output type can run a function.
+
+    `context.has_function` is not enough, because it is False for the actions of `Choices`.
+    """
     is_choice = getattr(context.output_type, "__module__", "") == "pydantic_ai.output"
     # StructuredDict() classes come from that module too. Exclude them by their `keys` method.
     return context.has_function or (is_choice and not hasattr(context.output_type, "keys"))

@@ -73,7 +73,7 @@ class _Outputs:
     """Tracks the output functions that are currently running with the same RunUsage."""
 
     explained: RunUsage
-    """The usage that is accounted for. The next function to finish is charged the rest."""
+    """The usage that is already attributed. The next output function to finish gets the rest."""
     count: int = 0
 
 
@@ -126,7 +126,7 @@ def measuring_output(ctx: RunContext[Any]) -> Iterator[dict[str, Any]]:
 
 
 def note_tool_call(ctx: RunContext[Any]) -> None:
-    """Keeps the count of a successful tool call from being charged to an output function."""
+    """Attributes one successful tool call, so that no output function is charged for it."""
     # Pydantic AI counts the call itself, even in a replay, so no record may include it.
     _explain(ctx.usage, RunUsage(tool_calls=1))
 
