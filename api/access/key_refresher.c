@@ -27,7 +27,8 @@
 #define MAX_JOBS   8u
 /* Attempts to merge one fetched key set; concurrent issuer updates force retries. */
 #define MAX_MERGES 4u
-/* Minimum interval between fetches for signature failures whose JWT header has not repeated. */
+/* After a fetch that followed a bad signature, wait this long before another bad signature may
+ * trigger one, unless its JWT header has been seen REPEATED times. */
 #define QUIET_MS 60000u
 #define HEADERS  1024u
 /* A JWT header counts as repeated after this many signature failures. It must be above two,

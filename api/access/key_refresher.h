@@ -21,17 +21,17 @@ void key_refresher_stop(struct key_refresher *refresher);
 /* Call after all api threads have exited. Accepts NULL. */
 void key_refresher_free(struct key_refresher *refresher);
 
-/* Report that the keys of the issuer at @revision did not verify @token, which may trigger a
- * fetch. Any thread. Accepts NULL. */
+/* Report that the keys of the issuer at @revision did not verify @token, which may trigger a fetch.
+ * Callable from any thread. Accepts NULL. */
 void key_refresher_note_miss(struct key_refresher *refresher, uint64_t revision,
                              struct slice token);
 
-/* True if a fetch for the issuer at @revision is running, or is scheduled before @until_ms on
- * the clock of api_now_ms(). Any thread. Accepts NULL. */
+/* True if a fetch for the issuer at @revision is running, or is scheduled before @until_ms on the
+ * clock of api_now_ms(). Callable from any thread. Accepts NULL. */
 bool key_refresher_fetches_before(struct key_refresher *refresher, uint64_t revision,
                                   uint64_t until_ms);
 
-/* Return the number of issuers whose last fetch failed. Any thread. Accepts NULL. */
+/* Return the number of issuers whose last fetch failed. Callable from any thread. Accepts NULL. */
 unsigned key_refresher_count_failing(struct key_refresher *refresher);
 
 #endif

@@ -1,5 +1,5 @@
-/* Delays a request whose JWT has an unknown key while this node fetches the issuer's keys, so
- * that the first users of a new key are not rejected. Any api thread. */
+/* Delays a request whose JWT has an unknown key while this node fetches the issuer's keys, so that
+ * the first users of a new key are not rejected. Callable from any api thread. */
 #ifndef HOLDFAST_API_KEY_WAIT_H
 #define HOLDFAST_API_KEY_WAIT_H
 

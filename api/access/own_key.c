@@ -23,7 +23,8 @@ static bool is_of_earlier_level(struct view *view, struct slice ns, struct slice
     if (feature_level_read(view->txn, &level) == STATUS_OK && level < FEATURE_LEVEL_USER_PRIVACY) {
         return true;
     }
-    /* Only responses stored below FEATURE_LEVEL_USER_PRIVACY have is_counted false. */
+    /* Responses count toward a namespace's quota from QUOTA_ANSWERS_LEVEL on, which equals
+     * FEATURE_LEVEL_USER_PRIVACY. So an uncounted response was stored below that level. */
     return view_namespace(view, ns, &row) == STATUS_OK &&
            idempotency_find(view->txn, row.id, key, view->state->time_ms, &record) == STATUS_OK &&
            !record.is_counted;
