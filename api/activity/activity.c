@@ -6,7 +6,8 @@
 #include "base/core/check.h"
 #include "base/core/memory.h"
 
-/* With these not-ready causes, the node is replaying old entries, so it counts no tasks. */
+/* Status flags that mean that the node is replaying old log entries. Tasks that end during the
+ * replay are left out of the task rates. */
 #define CATCHING_UP                                                                                \
     (NODE_CAUSE_FORMING | NODE_CAUSE_JOINING | NODE_CAUSE_BEHIND | NODE_CAUSE_NEEDS_STATE)
 

@@ -47,11 +47,13 @@ static inline void activity_count(struct activity_counters *counters, unsigned c
                           memory_order_relaxed);
 }
 
-/* Copy @record into @list, replacing the oldest record if the list is full. Any thread. */
+/* Copy @record into @list, replacing the oldest record if the list is full. Callable from any
+ * thread. */
 void activity_keep(struct activity *activity, enum activity_list list,
                    const struct request_record *record);
 
-/* Return the monotonic time at which the node last had no leader, or 0 if never. Any thread. */
+/* Return the monotonic time at which the node last had no leader, or 0 if never. Callable from any
+ * thread. */
 uint64_t activity_leaderless_at_ms(const struct activity *activity);
 
 /* Update the rates on each tick of the consensus thread. Task counts are totals since startup. */
