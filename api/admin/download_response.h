@@ -10,7 +10,8 @@ struct download_response {
     const char *noun; /* For messages: "snapshot" or "export". */
     const char *content_type;
     const char *file_name; /* If NULL, the file name is derived from the revision. */
-    const char *backup_id; /* For Content-Location, or NULL. */
+    /* The id to put in the Content-Location header; NULL to omit that header. */
+    const char *backup_id;
     /* Set by download_response_choose(). */
     unsigned status; /* The HTTP status; 0 until it has been chosen. */
     struct image_label label;
@@ -26,8 +27,8 @@ struct download_response {
 void download_response_open(struct download_response *download, const struct request *request);
 void download_response_close(struct download_response *download);
 
-/* Choose the status and range by evaluating the copied headers against @label, the file's ETag
- * and size. Any thread. */
+/* Choose the status and range by evaluating the copied headers against @label, the file's ETag and
+ * size. Callable from any thread. */
 void download_response_choose(struct download_response *download, const struct image_label *label);
 
 /* Respond with the chosen status. Takes ownership of @body, which is NULL if the range is empty. */
