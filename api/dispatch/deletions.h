@@ -1,5 +1,6 @@
 /* Collects a write's audited operations: those that delete a session, events, the items under a
- * prefix, all of a user's data, or a namespace that an import replaces. Request's thread only. */
+ * prefix, all of a user's data, or a namespace that an import replaces. Call these functions only
+ * from the request's thread. */
 #ifndef HOLDFAST_API_DELETIONS_H
 #define HOLDFAST_API_DELETIONS_H
 
