@@ -16,10 +16,11 @@
 #include "base/core/buffer.h"
 
 enum body_progress {
-    BODY_MORE,   /* Data was appended, and more is available. */
-    BODY_LATER,  /* No more data for now: wait for body_source_resume(). */
-    BODY_END,    /* The body is complete. */
-    BODY_FAILED, /* Read error: close the connection, so the client sees the truncation. */
+    BODY_MORE,  /* Data was appended, and more is available. */
+    BODY_LATER, /* No more data for now: wait for body_source_resume(). */
+    BODY_END,   /* The body is complete. */
+    /* Read error or short body: close the connection, so the client sees the truncation. */
+    BODY_FAILED,
 };
 
 /* The body's length is not known when the response begins. */
