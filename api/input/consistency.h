@@ -1,4 +1,5 @@
-/* Starts a linearizable or stale read, as the request's parameters specify. Any api thread. */
+/* Starts a linearizable or stale read, as the request's parameters specify. Callable from any api
+ * thread. */
 #ifndef HOLDFAST_API_CONSISTENCY_H
 #define HOLDFAST_API_CONSISTENCY_H
 
