@@ -24,10 +24,12 @@ MUST_USE enum status certificate_files_open(const struct certificate_files_optio
                                             struct certificate_files **files, struct error *error);
 void certificate_files_close(struct certificate_files *files); /* Accepts NULL. */
 
-/* Return the last valid certificate with its key. The caller must release it. Any thread. */
+/* Return the last valid certificate with its key. The caller must release it. Callable from any
+ * thread. */
 struct certificate *certificate_files_get(struct certificate_files *files);
 
-/* True if the last two attempts to reload the files failed; @why gets the reason. Any thread. */
+/* True if the last two attempts to reload the files failed; @why gets the reason. Callable from any
+ * thread. */
 bool certificate_files_is_unusable(struct certificate_files *files, char why[ERROR_MAX_TEXT]);
 
 #endif

@@ -1,4 +1,5 @@
-/* Downloads an issuer's keys or OpenID configuration. Any thread; blocks. */
+/* Downloads an issuer's keys or OpenID configuration. Blocks the caller, which may be any
+ * thread. */
 #ifndef HOLDFAST_API_KEY_FETCH_H
 #define HOLDFAST_API_KEY_FETCH_H
 
