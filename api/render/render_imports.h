@@ -1,4 +1,4 @@
-/* Renders an import, and the errors of import operations, as JSON. Any api thread. */
+/* Renders an import, and the errors of import operations, as JSON. Callable from any api thread. */
 #ifndef HOLDFAST_API_RENDER_IMPORTS_H
 #define HOLDFAST_API_RENDER_IMPORTS_H
 

@@ -1,4 +1,4 @@
-/* Turns the result of a write into a response. Any api thread. */
+/* Turns the result of a write into a response. Callable from any api thread. */
 #ifndef HOLDFAST_API_WRITE_RENDER_H
 #define HOLDFAST_API_WRITE_RENDER_H
 
