@@ -250,9 +250,10 @@ static enum status has_stopped(const struct pass *pass, const struct draft_write
                                        writer->epoch, writer->revision, is_over);
 }
 
-/* Determine whether the draft in @pass has ended. The lookup is skipped if the client already
- * displays the draft, no event was appended since the last check, and the writer is the same. In
- * that case, on_task_news() reports when the writing task's attempt ends. */
+/* Set *@is_over if the draft in @pass was appended as an event, or its writer has stopped.
+ *
+ * Both checks are skipped if the draft's version, its writer and the session's next_seq are
+ * unchanged since the last frame. If the writer stops meanwhile, on_task_news() reports it. */
 static enum status find_end(const struct pass *pass, bool *is_over)
 {
     const struct shown_draft *shown = find(pass->follower, pass->key.id);

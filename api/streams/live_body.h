@@ -83,7 +83,8 @@ void live_body_end(struct live_body *body);
 /* Respond to @request with status 200, and start streaming @body. */
 void live_body_respond(struct live_body *body, struct request *request);
 
-/* Respond with an empty stream, so that the client reconnects later. For request.on_unconfirmed. */
+/* Respond with an empty stream, so that the client reconnects later. Meant to be used as the
+ * request's on_unconfirmed callback. */
 void live_body_respond_later(struct request *request);
 
 /* The query parameter that polyfills of EventSource send instead of the header Last-Event-ID. */
