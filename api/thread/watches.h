@@ -28,7 +28,8 @@ enum watch_kind {
 
 enum watch_cause {
     WATCH_CHANGE, /* A change matches the watch. */
-    /* The owner should recheck: a draft or token may have changed, or a namespace was deleted. */
+    /* The owner should recheck: a draft, token or issuer may have changed, a namespace was
+     * deleted, or a held task's attempt ended before the watch began. */
     WATCH_OTHER,
     WATCH_LOST,    /* Changes from @revision on may be missed, or the server is stopping. */
     WATCH_STALLED, /* No leader for 5 s, or a stuck apply thread. Repeated while this lasts. */
