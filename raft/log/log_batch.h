@@ -46,8 +46,9 @@ bool log_batch_is_in(struct slice bytes);
  * still hold the segment's preallocated zeros. So a bad batch "looks torn" if, in at least one
  * sector, all of its bytes are zero. */
 enum log_end_kind {
-    LOG_END_WHOLE,     /* Only zeros follow. */
-    LOG_END_TORN,      /* A batch that looks torn: a normal crash. */
+    LOG_END_WHOLE, /* Only zeros follow. */
+    /* A normal crash: a batch that looks torn, or a zero tail shorter than a batch header. */
+    LOG_END_TORN,
     LOG_END_BAD,       /* A bad batch that is not torn. It may have been acknowledged. */
     LOG_END_TRUNCATED, /* The file ends within a batch. */
     /* Valid batches follow a torn one. A crash can cause this, as one write can hold several. */
