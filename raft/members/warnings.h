@@ -16,8 +16,8 @@ enum warning_kind {
     WARNING_PLAIN,         /* A peer connection is unencrypted, although this node has keys. */
     WARNING_OPEN,          /* Other machines have full access to the API without a token. */
     WARNING_FALLS_BEHIND,  /* A member catches up more slowly than clients write. */
-    WARNING_ARCHIVES,      /* Members have different shared repositories. */
-    WARNING_MIRRORS,       /* Members have different mirrors. */
+    WARNING_ARCHIVES,      /* A member lacks another member's shared repository. */
+    WARNING_MIRRORS,       /* A member lacks another member's mirror. */
     WARNING_TIME_ZONE,     /* The leader lacks the time zone of a schedule. */
     WARNING_TRANSFER,      /* The state cannot be sent to a member that needs it. */
     WARNING_LAGS,          /* A member responds, but its log is far behind. */
