@@ -48,7 +48,8 @@ bool initial_cluster_is(const struct initial_cluster *cluster,
 
 enum initial_cluster_fit {
     INITIAL_CLUSTER_SAME,
-    INITIAL_CLUSTER_DIFFERS, /* Members were added or removed, or all their addresses changed. */
+    /* Members were added or removed, all their addresses changed, or no member is known yet. */
+    INITIAL_CLUSTER_DIFFERS,
     INITIAL_CLUSTER_FOREIGN, /* Another cluster: no address and at most half the names match. */
 };
 

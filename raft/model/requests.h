@@ -134,24 +134,35 @@ enum member_change_kind {
     MEMBER_CHANGE_KINDS
 };
 
-/* Why a change was refused. These values are sent to peers: never change or reuse one. */
+/* Why a change was refused, or what it is waiting for. These values are sent to peers: never
+ * change or reuse one. */
 enum member_reason {
     MEMBER_REASON_NONE = 0,
     MEMBER_REASON_UNKNOWN = 1,     /* There is no member of that name. */
-    MEMBER_REASON_UNREACHABLE = 2, /* The new node did not answer the leader. */
+    MEMBER_REASON_UNREACHABLE = 2, /* The leader got no response from the new node. */
+    /* A member already has the name, the new node has a different name than requested, or it
+     * lacks authority.pem and so cannot replace the lost member of that name. */
     MEMBER_REASON_NAME_TAKEN = 3,
     MEMBER_REASON_ADDRESS_TAKEN = 4,
-    MEMBER_REASON_OTHER_CLUSTER = 5, /* The new node belongs to another cluster. */
-    MEMBER_REASON_NOT_JOINING = 6,   /* The new node is not waiting to join. */
-    MEMBER_REASON_VERSION = 7,       /* A version or feature level is incompatible. */
-    MEMBER_REASON_CLOCK = 8,         /* The clocks differ too much. */
-    MEMBER_REASON_REMOVED = 9,       /* The new node is a removed former member. */
+    /* The new node already belongs to a cluster, or has begun to join another cluster or to join
+     * with another id. */
+    MEMBER_REASON_OTHER_CLUSTER = 5,
+    MEMBER_REASON_NOT_JOINING = 6, /* The new node is not waiting to join. */
+    MEMBER_REASON_VERSION = 7,     /* A version or feature level is incompatible. */
+    /* The new node's clock is too far from the leader's, or the date of an ACCEPT_TIME does not
+     * match the voters' clocks. */
+    MEMBER_REASON_CLOCK = 8,
+    MEMBER_REASON_REMOVED = 9, /* The new node is a removed former member. */
     MEMBER_REASON_TOO_MANY = 10,
     MEMBER_REASON_LAST_VOTER = 11,
-    MEMBER_REASON_QUORUM = 12,     /* Too few of the resulting voters are healthy. */
-    MEMBER_REASON_INCOMPLETE = 13, /* The member is waiting for a state transfer. */
-    MEMBER_REASON_UNHEALTHY = 14,  /* The member has been silent, or is far behind. */
-    MEMBER_REASON_ROLE = 15,       /* The member's role does not allow the change. */
+    /* Some of the resulting voters are unavailable, or no other voter can become leader. */
+    MEMBER_REASON_QUORUM = 12,
+    MEMBER_REASON_INCOMPLETE = 13, /* The member lacks the state, or has not caught up. */
+    /* The member is silent, far behind, in doubt or diverged, or lacks the complete state. */
+    MEMBER_REASON_UNHEALTHY = 14,
+    /* The member's role does not allow the change, or the requested role does not match the
+     * node's --temporary setting. */
+    MEMBER_REASON_ROLE = 15,
     MEMBER_REASON_DRAINED = 16,
     MEMBER_REASON_BUSY = 17,      /* Not possible yet, e.g. during another change. */
     MEMBER_REASON_RUNNING = 18,   /* UPDATE: a running member advertises its own addresses. */
@@ -174,7 +185,7 @@ struct member_change {
     /* The member's addresses, for ADD and UPDATE. In an UPDATE, "" keeps the old address. */
     char peer_address[LIMIT_ADDRESS_BYTES + 1];
     char api_address[LIMIT_ADDRESS_BYTES + 1];
-    char zone[LIMIT_NAME_BYTES + 1]; /* For ADD. "" if the node has no zone. */
+    char zone[LIMIT_NAME_BYTES + 1]; /* The new node's zone, for ADD; "" if it has none. */
     /* For ADD: the invitation with which the leader authenticates to the new node
      * (invitation_identify()), or "" to use the cluster's authority key. */
     char invitation[TLS_IDENTITY_BYTES + 1];

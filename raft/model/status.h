@@ -16,12 +16,18 @@ enum node_exit {
     NODE_EXIT_DAMAGED_STATE, /* Only the state is damaged. */
     NODE_EXIT_DAMAGED_LOG,   /* Only the Raft log is damaged. */
     NODE_EXIT_DIFFERS,       /* The state differs from the majority's, or contradicts the log. */
-    NODE_EXIT_DIVERGED,      /* A majority has committed a different history. */
-    NODE_EXIT_REMOVED,       /* This node was removed from the cluster. */
-    NODE_EXIT_RESTART,       /* A restart fixes the problem; the supervisor should do it. */
-    NODE_EXIT_RELOAD,        /* The process restarts itself to load a received state. */
-    NODE_EXIT_OUTDATED,      /* The cluster uses features that this version does not support. */
-    NODE_EXIT_SETTINGS,      /* A setting is invalid. */
+    /* A majority has committed a different history. Also replaces NODE_EXIT_DIFFERS if its
+     * marker file could not be written. */
+    NODE_EXIT_DIVERGED,
+    /* This node was removed, belongs to another cluster, or cannot be part of the initial
+     * cluster. */
+    NODE_EXIT_REMOVED,
+    NODE_EXIT_RESTART,  /* A restart may fix the problem; the supervisor should do it. */
+    NODE_EXIT_RELOAD,   /* The process restarts itself to load a received state. */
+    NODE_EXIT_OUTDATED, /* This version does not support the cluster's features or data. */
+    /* A setting is invalid, the cluster rejected the request to join, or another process runs
+     * with a copy of the data directory. */
+    NODE_EXIT_SETTINGS,
 };
 
 enum node_role { NODE_ROLE_NONE, NODE_ROLE_VOTER, NODE_ROLE_STANDBY, NODE_ROLE_SPARE };
