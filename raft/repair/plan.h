@@ -12,7 +12,7 @@ enum set_aside_stage {
     SET_ASIDE_NONE,
     SET_ASIDE_FOREIGN,  /* An operator, not a repair, has created set-aside/. */
     SET_ASIDE_MOVING,   /* A move to or from set-aside/ was interrupted. */
-    SET_ASIDE_WAITING,  /* The state or log in set-aside/ has no replacement yet. */
+    SET_ASIDE_WAITING,  /* The move is done, but the repair is not complete yet. */
     SET_ASIDE_REPLACED, /* The repair is complete: the node became ready and not in doubt. */
 };
 
