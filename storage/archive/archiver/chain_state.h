@@ -13,16 +13,21 @@ enum chain_history {
 };
 
 enum chain_event {
-    CHAIN_FORGOTTEN, /* An archiver iteration failed, or another node may have written. */
+    /* An archiver iteration failed, another node may have written, or the archiver has switched
+     * to another chain. */
+    CHAIN_FORGOTTEN,
     CHAIN_LOADED,
-    CHAIN_DOUBTED, /* The chain's end has moved, or is ahead of the journal. */
+    /* The chain's end may have moved, is ahead of the journal, or could not be matched with it. */
+    CHAIN_DOUBTED,
     CHAIN_MATCHED,
 };
 
 enum chain_fault {
     CHAIN_SOUND,
-    CHAIN_GAP,    /* The journal lacks the log entries after the chain's end. */
-    CHAIN_DAMAGE, /* A backup that is needed to restore the newest point is unusable. */
+    CHAIN_GAP, /* The journal lacks the log entries after the chain's end. */
+    /* A backup that is needed to restore the latest state is unusable, or may hold a wrong
+     * state. */
+    CHAIN_DAMAGE,
 };
 
 struct chain_state {

@@ -43,7 +43,9 @@ struct job_options {
 struct job_result {
     enum status status;
     struct error error;
-    bool has_damage; /* The job failed because a backup needed for the newest point is unusable. */
+    /* The job failed because a backup needed to restore the latest state is damaged, missing or
+     * in an unsupported format. */
+    bool has_damage;
     bool is_repository_full;
     char full_directory[NAMES_BYTES]; /* The full backup that was restored or created. */
     /* A restore's result; also stored in the repository. */
