@@ -17,7 +17,8 @@
 
 struct parent {
     char cluster_id[NAMES_CLUSTER_BYTES + 1]; /* The new cluster's id. */
-    char old_base[NAMES_BASE_BYTES]; /* The old chain; "" if not restored from an archive. */
+    /* The repository path prefix of the restored chain; "" if not restored from an archive. */
+    char old_base[NAMES_BASE_BYTES];
     uint64_t old_index;
     uint64_t old_hash[2];
     uint64_t time_ms;
