@@ -135,6 +135,7 @@ static enum status judge_mismatches(struct restore *restore, struct error *error
     if (!ends_well && (!options->accepts_mismatch || attempt->has_switched)) {
         return refuse_mismatch(restore, error);
     }
+    /* The message always fits in @warning. */
     (void)snprintf(warning, sizeof warning,
                    "between log indexes %" PRIu64 " and %" PRIu64 ", %" PRIu64
                    " of the entries did not give the recorded hash or revision; %s",
@@ -143,7 +144,7 @@ static enum status judge_mismatches(struct restore *restore, struct error *error
                    ends_well ? "the last entry did, so the restored state is right, and the node "
                                "that archived those entries was damaged"
                              : "the restored state is the result of the archived entries, and no "
-                               "hash confirms it"); /* Cannot be truncated. */
+                               "hash confirms it");
     if (options->on_mismatch != NULL) {
         options->on_mismatch(options->data, warning);
     }
