@@ -35,7 +35,8 @@ MUST_USE enum status tombstone_find(struct txn *txn, uint64_t namespace_id, stru
 MUST_USE enum status tombstone_put(struct execution *execution, struct slice id,
                                    struct slice user_id, struct slice by);
 
-/* Like tombstone_put(), but takes all fields, including the time, from @deleted. For imports. */
+/* Like tombstone_put(), but takes all fields, including the time, from @deleted. Used by
+ * imports. */
 MUST_USE enum status tombstone_write(struct execution *execution,
                                      const struct import_deleted_session *deleted);
 
