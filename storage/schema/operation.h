@@ -1,8 +1,8 @@
 /* The operations that make up a command: their fields, and the table of all operation kinds.
  *
  * Each kind is defined by one row of OPERATION_LIST. A new kind needs that row, a function that
- * executes it, and a handler that builds it from a request; see storage/README.md. Pure, any
- * thread. */
+ * executes it, and a handler that builds it from a request; see storage/README.md. Pure functions,
+ * callable from any thread. */
 #ifndef HOLDFAST_STORAGE_OPERATION_H
 #define HOLDFAST_STORAGE_OPERATION_H
 
@@ -232,7 +232,8 @@ struct namespace_operation {
     /* Bit i is set if the request sets quotas[i]. The other quotas stay unchanged. */
     uint8_t given_quotas;
     uint64_t quotas[QUOTAS]; /* 0 means unlimited. */
-    bool has_mode;           /* Only with PATCH. */
+    /* The request sets the mode. Only PATCH may do so. */
+    bool has_mode;
     enum namespace_mode mode;
 };
 

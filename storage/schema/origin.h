@@ -1,5 +1,5 @@
 /* The origin record, which exists if a restore or a recovery took the state over from another
- * cluster (rebase.h). Any thread. */
+ * cluster (rebase.h). Callable from any thread. */
 #ifndef HOLDFAST_STORAGE_ORIGIN_H
 #define HOLDFAST_STORAGE_ORIGIN_H
 

@@ -8,7 +8,8 @@
  *   uuid   u8 0, u8 0, the 16 bytes of a UUID. Expands to the UUID's text in lower case.
  *   again  u8 0, u8 n. Expands to the same text as the nth uuid, counted from 1.
  *
- * The output of packing_pack() is replicated state, so it must never change. Pure, any thread. */
+ * The output of packing_pack() is replicated state, so it must never change. Pure functions,
+ * callable from any thread. */
 #ifndef HOLDFAST_STORAGE_PACKING_H
 #define HOLDFAST_STORAGE_PACKING_H
 

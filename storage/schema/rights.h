@@ -1,4 +1,5 @@
-/* Access rights of tokens and users, as a list such as "write:shop monitor". Pure, any thread.
+/* Access rights of tokens and users, as a list such as "write:shop monitor". Pure functions,
+ * callable from any thread.
  *
  *   read:NS, write:NS               everything in this namespace; without ":NS", in all namespaces
  *   read:NS/items/PREFIX/, write... items whose keys start with PREFIX/. In the rights of users,
