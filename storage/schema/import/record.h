@@ -3,7 +3,7 @@
  * Slices are borrowed. A time, revision or seq of 0 means "not given". Fields that the target
  * cluster computes are not encoded, and decode as 0: object ids, ETags, epochs, owners, counts,
  * sizes and queue positions. Documents are JSON text that was already validated, as in all
- * commands. Pure, any thread. */
+ * commands. Pure functions, callable from any thread. */
 #ifndef HOLDFAST_STORAGE_IMPORT_RECORD_H
 #define HOLDFAST_STORAGE_IMPORT_RECORD_H
 
