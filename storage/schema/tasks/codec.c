@@ -1,4 +1,5 @@
-/* Encoding and decoding of operations on agents, instances and tasks; see operation_codec.h. */
+/* Encoding and decoding of operations on agents, instances, tasks, steps, session claims and
+ * schedules; see operation_codec.h. */
 #include <stdlib.h>
 
 #include "base/core/memory.h"

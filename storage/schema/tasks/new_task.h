@@ -2,7 +2,7 @@
  *
  * The table drives requests, responses, schedules, when_busy "replace", exports and imports. The
  * stored formats have their own field lists, because their order must never change.
- * storage/tasks/README.md explains how to add a field. Pure, any thread. */
+ * storage/tasks/README.md explains how to add a field. Pure functions, callable from any thread. */
 #ifndef HOLDFAST_STORAGE_TASKS_NEW_TASK_H
 #define HOLDFAST_STORAGE_TASKS_NEW_TASK_H
 

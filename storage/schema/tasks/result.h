@@ -1,5 +1,5 @@
 /* The result lists of a poll and of task creation. A list has no count, and ends where its bytes
- * end. Decoded entries borrow from those bytes. Pure, any thread. */
+ * end. Decoded entries borrow from those bytes. Pure functions, callable from any thread. */
 #ifndef HOLDFAST_STORAGE_TASKS_RESULT_H
 #define HOLDFAST_STORAGE_TASKS_RESULT_H
 
@@ -10,7 +10,9 @@
 enum polled_kind {
     POLLED_TASK = 0,      /* The worker should start the task. */
     POLLED_CANCELLED = 1, /* The worker should stop the work, and end the task. */
-    POLLED_GONE = 2,      /* The worker no longer holds the task, and should drop it. */
+    /* The worker should drop the task: it no longer holds it, may not resume it because of
+     * LIMIT_HELD_TASKS, or reported a completion that was rejected. */
+    POLLED_GONE = 2,
     POLLED_KINDS
 };
 
@@ -48,8 +50,11 @@ const char *fence_reason_name(enum fence_reason reason);
 /* Why the task named in an OUTCOME_BUSY result conflicts with the new task. Sent in
  * result.number. */
 enum busy_cause {
-    BUSY_LANE = 0,   /* The named task is unfinished, and in the new task's lane. */
-    BUSY_BLOCKED = 1 /* The new task would block the named task, which may have started. */
+    /* The new task's lane has an unfinished task, which is normally the named one. If the lane
+     * has only delayed or blocked tasks, the named task may have ended or been removed. */
+    BUSY_LANE = 0,
+    /* The new task would block the named task, which may already have started or ended. */
+    BUSY_BLOCKED = 1
 };
 
 struct created_task {
