@@ -1,4 +1,4 @@
-/* Helpers shared by the operations on one task. Only the apply thread. */
+/* Helpers shared by the operations on one task. Call these functions only from the apply thread. */
 #ifndef HOLDFAST_STORAGE_TASKS_ACTION_H
 #define HOLDFAST_STORAGE_TASKS_ACTION_H
 

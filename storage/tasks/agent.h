@@ -18,8 +18,8 @@ MUST_USE enum status agent_read(struct txn *txn, uint64_t namespace_id, struct s
 MUST_USE enum status agent_read_counts(struct txn *txn, uint64_t agent,
                                        struct agent_counts *counts);
 
-/* Below FEATURE_LEVEL_AGENT_COUNTS, the counts of finished tasks are never decremented. If that
- * has left @counts too high, recount the tasks of agent @id. Any thread. */
+/* Below FEATURE_LEVEL_AGENT_COUNTS, the counts of finished tasks are never decremented. If that has
+ * left @counts too high, recount the tasks of agent @id. Callable from any thread. */
 MUST_USE enum status agent_correct_counts(struct txn *txn, uint64_t namespace_id, struct slice id,
                                           struct agent_counts *counts);
 
@@ -45,14 +45,14 @@ MUST_USE enum status agent_count_start(struct execution *execution, const struct
  * caller guarantees that no ready task has a lower place_number. */
 MUST_USE enum status agent_note_first(struct execution *execution, uint64_t agent,
                                       uint64_t place_number);
-/* The key from which to seek the agent's first ready task. Any thread. */
+/* The key from which to seek the agent's first ready task. Callable from any thread. */
 struct key agent_first_ready(uint64_t agent, const struct agent_counts *counts);
 /* Increment the counts of live instances if @is_alive; otherwise decrement them. */
 MUST_USE enum status agent_count_instance(struct execution *execution, uint64_t agent,
                                           bool is_alive);
 
 /* The time at which max_starts_per_minute allows the next task to start; 0 if one may start at
- * @now_ms. Any thread. */
+ * @now_ms. Callable from any thread. */
 uint64_t agent_next_start_ms(const struct agent_row *row, const struct agent_counts *counts,
                              uint64_t now_ms);
 /* How many more tasks may start now, given the pause, max_running and max_starts_per_minute. */

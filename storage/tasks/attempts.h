@@ -8,7 +8,8 @@
 #include "storage/tasks/task.h"
 
 /* Read the next attempt, which borrows from @walk. @walk starts as the TASK_ATTEMPTS record.
- * Returns false at the end, or if the record is corrupt (then @walk is not empty). Any thread. */
+ * Returns false at the end, or if the record is corrupt (then @walk is not empty). Callable from
+ * any thread. */
 bool attempts_next(struct slice *walk, struct attempt_row *attempt);
 
 /* Append the current attempt of @row to the history, with the given error. Does nothing below

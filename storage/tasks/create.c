@@ -151,8 +151,7 @@ static bool can_stand_in(const struct execution *execution, const struct task_ro
             slice_equals(row->blocks, given->blocks));
 }
 
-/* Copy the settings of @given into the replaced task, and clear its error, progress and
- * attempts. */
+/* Overwrite @row with the settings of @given, and clear its error, progress and attempts. */
 static enum status take_description(struct execution *execution, const struct new_task *given,
                                     struct task_row *row)
 {

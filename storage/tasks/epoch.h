@@ -1,4 +1,5 @@
-/* Checks a request's task epoch, and determines why a stale one is rejected. Any thread. */
+/* Checks a request's task epoch, and determines why a stale one is rejected. Callable from any
+ * thread. */
 #ifndef HOLDFAST_STORAGE_TASKS_EPOCH_H
 #define HOLDFAST_STORAGE_TASKS_EPOCH_H
 

@@ -34,11 +34,11 @@ MUST_USE enum status held_remove(struct execution *execution, uint64_t epoch, st
 void held_begin_command(struct execution *execution);
 MUST_USE enum status held_end_command(struct execution *execution, bool is_accepted);
 
-/* Find task @id among the tasks that @poll reports holding, or return NULL. Clients list tasks
- * in order of assignment, so the search resumes at *@next (initially 0). Any thread. */
+/* Find task @id among the tasks that @poll reports holding, or return NULL. Clients list tasks in
+ * order of assignment, so the search resumes at *@next (initially 0). Callable from any thread. */
 const struct held_task *held_find(const struct poll_operation *poll, struct slice id,
                                   uint32_t *next);
-/* True if @poll completes the task @id. Any thread. */
+/* True if @poll completes the task @id. Callable from any thread. */
 bool held_is_completed(const struct poll_operation *poll, struct slice id);
 
 #endif

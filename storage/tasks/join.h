@@ -4,14 +4,14 @@
  * part is listed in the index TASK_BY_KEEPER instead of the due queue. When the blocked task ends,
  * a single entry in the due queue makes maintenance remove all its kept parts, in bounded steps.
  *
- * Only the apply thread. */
+ * Unless noted otherwise, call these functions only from the apply thread. */
 #ifndef HOLDFAST_STORAGE_TASKS_JOIN_H
 #define HOLDFAST_STORAGE_TASKS_JOIN_H
 
 #include "storage/tasks/task.h"
 
 /* True if @named, the task found under the id in part->blocks or part->parent, is an unrelated,
- * newer task that has reused that id. Any thread. */
+ * newer task that has reused that id. Callable from any thread. */
 static inline bool join_is_id_reused(const struct task_row *part, const struct task_row *named)
 {
     return named->object_id > part->object_id && !named->has_earlier_parts;

@@ -37,7 +37,8 @@ void life_set_priority(struct task_row *row, uint64_t priority);
 /* Assign a new epoch, so the last holder can no longer resume or end the task. Does not save. */
 void life_end_epoch(const struct execution *execution, struct task_row *row);
 
-/* Create a task that blocks no other. Creates nothing if the id exists or the lane rejects it. */
+/* Create the task @given, whose "blocks" must be empty. Creates no task if the id exists or the
+ * lane rejects it. */
 MUST_USE enum status life_create(struct execution *execution, const struct new_task *given);
 
 /* Start a new attempt on the instance @id, whose registration has @epoch. */

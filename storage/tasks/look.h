@@ -1,4 +1,5 @@
-/* Reads agents, instances, tasks and schedules from a view (storage/state/view.h). Any thread. */
+/* Reads agents, instances, tasks and schedules from a view (storage/state/view.h). Callable from
+ * any thread. */
 #ifndef HOLDFAST_STORAGE_TASKS_LOOK_H
 #define HOLDFAST_STORAGE_TASKS_LOOK_H
 
@@ -23,7 +24,7 @@ struct task_values {
     struct slice payload;
     struct slice progress;
     struct slice result;
-    struct slice attempts; /* For attempts_next(). */
+    struct slice attempts; /* The attempt history; read it with attempts_next(). */
 };
 MUST_USE enum status look_task_values(struct view *view, const struct task_row *row,
                                       struct task_values *values);
@@ -59,8 +60,10 @@ MUST_USE enum status look_tasks(struct view *view, uint64_t namespace_id,
 /* What a poll would do if it were executed now. */
 enum poll_outlook {
     POLL_IS_UNKNOWN, /* The instance is not registered, or registered before a restore. */
-    POLL_IS_FENCED,  /* Another process has registered under the instance's name. */
-    POLL_BRINGS,     /* The poll would change the state, or return tasks to start or stop. */
+    /* The poll's epoch is not that of the instance's registration, normally because another
+     * process has registered under the same name. */
+    POLL_IS_FENCED,
+    POLL_BRINGS, /* The poll would change the state, or return tasks to start or stop. */
     POLL_WAITS
 };
 struct poll_view {

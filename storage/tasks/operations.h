@@ -1,5 +1,5 @@
-/* The functions that execute operations on agents, instances, tasks and schedules.
- * Only the apply thread. */
+/* The functions that execute operations on agents, instances, tasks and schedules. Call these
+ * functions only from the apply thread. */
 #ifndef HOLDFAST_STORAGE_TASKS_OPERATIONS_H
 #define HOLDFAST_STORAGE_TASKS_OPERATIONS_H
 

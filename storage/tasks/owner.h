@@ -1,5 +1,5 @@
-/* Session ownership. An instance that claims a session owns it while its lease lasts. Lease
- * expiry does not update the session; readers check whether the owner is still alive. Any
+/* Session ownership. An instance that claims a session owns it while its lease lasts. Lease expiry
+ * does not update the session; readers check whether the owner is still alive. Callable from any
  * thread. */
 #ifndef HOLDFAST_STORAGE_TASKS_OWNER_H
 #define HOLDFAST_STORAGE_TASKS_OWNER_H

@@ -297,8 +297,8 @@ static enum status create_task(struct execution *execution, const struct schedul
     return status;
 }
 
-/* From this feature level on, is_outdated() detects a run time that the leader computed from an
- * older version of the schedule, and that time is ignored. */
+/* From this feature level on, ignore a next_at_ms that the leader computed from an older version
+ * of the schedule; see is_outdated(). */
 #define CURRENT_PLAN_LEVEL 4
 
 /* True if @row still needs its next run time, and has changed since the revision in @seen, at which

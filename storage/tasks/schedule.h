@@ -8,7 +8,7 @@
 #include "storage/schema/tasks/rows.h"
 #include "storage/state/execution.h"
 
-/* Returns STATUS_NOT_FOUND if the schedule does not exist. Any thread. */
+/* Returns STATUS_NOT_FOUND if the schedule does not exist. Callable from any thread. */
 MUST_USE enum status schedule_read(struct txn *txn, uint64_t namespace_id, struct slice id,
                                    struct schedule_row *row);
 

@@ -1,5 +1,5 @@
 /* An agent's summary: its queued tasks grouped by why they wait, and its failed tasks grouped by
- * error type. Any thread; slices borrow from the view. */
+ * error type. Callable from any thread; slices borrow from the view. */
 #ifndef HOLDFAST_STORAGE_TASKS_SUMMARY_H
 #define HOLDFAST_STORAGE_TASKS_SUMMARY_H
 

@@ -1,5 +1,6 @@
 /* Explains why a queued task is not running. The reason is not stored, but computed on each read
- * from the task, its agent and the namespace's mode. Any thread; see storage/state/view.h. */
+ * from the task, its agent and the namespace's mode. Callable from any thread; see
+ * storage/state/view.h. */
 #ifndef HOLDFAST_STORAGE_TASKS_WAITING_H
 #define HOLDFAST_STORAGE_TASKS_WAITING_H
 
