@@ -5,7 +5,7 @@
  * entry in the due queue makes maintenance cancel its unfinished children in bounded steps. If the
  * parent was removed, maintenance also removes the children that were kept only for it.
  *
- * Only the apply thread. */
+ * Call these functions only from the apply thread. */
 #ifndef HOLDFAST_STORAGE_TASKS_STEPS_CHILDREN_H
 #define HOLDFAST_STORAGE_TASKS_STEPS_CHILDREN_H
 

@@ -1,8 +1,8 @@
 /* The records of a task's steps and waits.
  *
  * Records are keyed by the task's object id, so removing the task makes them unreachable, and
- * maintenance deletes them later. The task's row holds their count. Only the apply thread, except
- * for step_list(). */
+ * maintenance deletes them later. The task's row holds their count. Call these functions, except
+ * step_list(), only from the apply thread. */
 #ifndef HOLDFAST_STORAGE_TASKS_STEPS_STEP_H
 #define HOLDFAST_STORAGE_TASKS_STEPS_STEP_H
 
@@ -47,7 +47,8 @@ struct step_filter {
     struct slice name;   /* Empty matches any name. */
 };
 
-/* step_list() lists a page of records, sorted by kind and name; see view.h. Any thread. */
+/* step_list() lists a page of records, sorted by kind and name; see view.h. Callable from any
+ * thread. */
 typedef bool (*step_row_cb)(void *data, const struct step_row *step);
 MUST_USE enum status step_list(struct view *view, const struct task_row *task,
                                const struct step_filter *filter, struct buffer *position,
