@@ -29,7 +29,7 @@ struct follower {
     enum cli_stream stream;
     struct exchange_client *exchange;
     struct buffer frames; /* Received bytes of the next, incomplete frame. */
-    uint64_t last_id;     /* Id of the last frame; 0 before the first one. */
+    uint64_t last_id;     /* The last frame id received; 0 before the first one. */
     uint64_t heard_ms;
     uint64_t end_ms; /* Deadline; UINT64_MAX if there is none. */
     int write_error; /* errno of a failed write to standard output, or 0. */
