@@ -1,5 +1,5 @@
-/* Sends records to a cluster as one import. Records are sent in batches, with each session's
- * line moved after its events. --timeout applies to each request. Blocking; not thread-safe. */
+/* Sends records to a cluster as one import, in batches. Each session record is sent after its
+ * events. --timeout applies to each request. Blocking; not thread-safe. */
 #ifndef HOLDFAST_TOOLS_IMPORTER_H
 #define HOLDFAST_TOOLS_IMPORTER_H
 
