@@ -170,7 +170,8 @@ const struct metric metric_table[] = {
      .help = "Highest log index at which a majority of the voters is known to have the same state "
              "as this node."},
     {"holdfast_in_doubt", "gauge", METRIC_NODE, VALUE(node.trouble.is_in_doubt),
-     .help = "1 if this node may have lost log entries, and does not vote until it has caught up."},
+     .help = "1 if this node may have lost log entries. Until it has caught up, it votes only for "
+             "a candidate whose log is at least as new as those of all other voters."},
     {"holdfast_set_aside", "gauge", METRIC_NODE, VALUE(node.trouble.has_set_aside),
      .help = "1 if this node found damage on its disk, and set-aside/ from that repair exists."},
     {"holdfast_repair_postponed", "gauge", METRIC_NODE, VALUE(node.trouble.has_postponed),
@@ -374,8 +375,8 @@ const struct metric metric_table[] = {
      .help = "Memory used by this process, excluding the mapped state file, which the kernel can "
              "evict at any time; compare with holdfast_memory_limit_bytes."},
     {"holdfast_memory_limit_bytes", "gauge", METRIC_SERVER, VALUE(memory_limit_bytes),
-     .help = "Memory available to this process: the limit of its control group (container or "
-             "service), or else the machine's memory."},
+     .help = "Memory available to this process: the lowest of --memory-limit, the limit of its "
+             "control group (container or service), and the machine's memory."},
     {"holdfast_sentry_sent_total", "counter", METRIC_SENTRY, VALUE(sentry_sent),
      .help = "Errors and abnormal exits that Sentry has accepted. Only with --sentry-dsn."},
     {"holdfast_sentry_dropped_total", "counter", METRIC_SENTRY, VALUE(sentry_dropped),
