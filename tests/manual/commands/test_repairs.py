@@ -181,22 +181,22 @@ def test_other_layouts_of_json_are_recognized(sh, flags, advice):
     sh.follow(advice, "holdfast namespace import $N-2 g --edited", f"{advice} g >h; mv h g; again")
 
 
-TABLES = r"""
-CREATE TABLE chats (id bigint, user_id bigint, title text,
-    created_at timestamptz, updated_at timestamptz);
-CREATE TABLE messages (id bigint, chat_id bigint, role text, content text, created_at timestamptz);
+ROWS = r"""
 CREATE TABLE files (name text, user_id bigint, content bytea);
-INSERT INTO chats SELECT i, 7, 'Chat', '2020-01-01', now() - i * interval '1 day'
-    FROM generate_series(1, 30) i;
-INSERT INTO messages SELECT i, i % 30 + 1, 'user', E'"Grüße"\n\\', now()
-    FROM generate_series(1, 600) i;
+INSERT INTO chats SELECT i, 7, 'Chat', '2020-01-01' FROM generate_series(1, 30) i;
+INSERT INTO messages SELECT i % 30 + 1, i, i, 'user',
+    jsonb_build_array(jsonb_build_object('type', 'text', 'text', E'"Grüße"\n\\')), NULL,
+    now() - i % 30 * interval '1 day' FROM generate_series(1, 600) i;
 INSERT INTO files VALUES ('a', 7, repeat('x', 500)::bytea);
 """
 
 
 def test_chats_are_migrated_from_postgresql_as_the_manual_says(sh):
-    page = (TOP / "docs/export-format.md").read_text()
-    query = re.search(r"```sql\n(.*?);\n```", page, re.S)[1]
+    page = (TOP / "docs/moving.md").read_text()
+    tables, chats = re.findall(r"```sql\n(.*?);\n```", page, re.S)[:2]
+    items = re.search(r"```sql\n(.*?)```", (TOP / "docs/export-format.md").read_text(), re.S)[1]
+    before, union, after = chats.rpartition("UNION ALL")
+    query = before + items + union + after
     commands = re.search(r"```sh\n(psql .*?)```", page, re.S)[1]
     (sh.directory / "chats.sql").write_text(query)
     server = max(Path("/usr/lib/postgresql").glob("*/bin"))
@@ -204,7 +204,7 @@ def test_chats_are_migrated_from_postgresql_as_the_manual_says(sh):
     sh.env |= {"PGHOST": "127.0.0.1", "PGPORT": sh.env["API"].split(":")[1], "PGUSER": "postgres"}
     sh.run(f"{as_nobody}/initdb -D data -U postgres -E UTF8 --locale=C.UTF-8 --no-sync")
     postgres = sh.start(f"{as_nobody}/postgres -D data -F -h $PGHOST -k ''")
-    sh.run(f"await pg_isready; createdb app; psql -X app -c {shlex.quote(TABLES)}")
+    sh.run(f"await pg_isready; createdb app; psql -X app -c {shlex.quote(tables + ';' + ROWS)}")
 
     # As on a disk that becomes full at the end of a line.
     half = int(sh.run("psql -XAt -f chats.sql -o whole app; head -n 300 whole | wc -c"))
@@ -217,7 +217,8 @@ def test_chats_are_migrated_from_postgresql_as_the_manual_says(sh):
     assert "30 sessions, 600 events, 1 item" in sh.run(commands)
     assert sh.run("N=chats api GET items/files/a") == "x" * 500
     assert sh.json("N=chats api GET sessions?sort=updated")["items"][0]["id"] == "1"
-    assert sh.json("N=chats api GET sessions/1/events")["items"][0]["data"]["text"] == '"Grüße"\n\\'
+    message = sh.json("N=chats api GET sessions/1/events")["items"][0]["data"]
+    assert message["parts"][0]["text"] == '"Grüße"\n\\'
     for mistake, cause in [
         ("psql -X app -f chats.sql", "without headings"),
         ('psql -X app -c "COPY ($(<chats.sql)) TO STDOUT"', "doubled the backslashes"),
