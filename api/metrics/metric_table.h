@@ -1,4 +1,5 @@
-/* The table of all metrics, from which /metrics and docs/metrics.md are generated. Any thread. */
+/* The table of all metrics, from which /metrics and docs/metrics.md are generated. Usable from any
+ * thread. */
 #ifndef HOLDFAST_API_METRIC_TABLE_H
 #define HOLDFAST_API_METRIC_TABLE_H
 

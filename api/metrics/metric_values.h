@@ -1,4 +1,4 @@
-/* The metric values collected for one Prometheus scrape. Any thread. */
+/* The metric values collected for one Prometheus scrape. Usable from any thread. */
 #ifndef HOLDFAST_API_METRIC_VALUES_H
 #define HOLDFAST_API_METRIC_VALUES_H
 
