@@ -12,7 +12,7 @@ import { KEEP_IDLE, rounds, startCluster, until } from '../console/lib/cluster.j
 
 const NS = '/v1/namespaces/default'
 const ENDS_SOON_S = -40 // Nodes accept a token for a minute longer.
-const MANUAL = readFileSync(new URL('../../docs/streams.md', import.meta.url), 'utf8')
+const MANUAL = readFileSync(new URL('../../docs/stream-libraries.md', import.meta.url), 'utf8')
 const [, FOLLOW] = MANUAL.match(/```js\n(async function follow\(.*?)```/s)
 const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
 

@@ -113,7 +113,7 @@ test('at feature level 4, children are refused before anything is created, and r
 
 test("the guide's recipe repairs a family, and repeats only the failed parts", async (t) => {
   const guide = readFileSync(new URL('../../../../docs/steps.md', import.meta.url), 'utf8')
-  const [, code] = /### Repair a family.*?```js\n(.*?)```/s.exec(guide)
+  const [, code] = /### Rerun failed child tasks.*?```js\n(.*?)```/s.exec(guide)
   const { report } = await import(`data:text/javascript,${encodeURIComponent(`export ${code}`)}`)
   const executed = []
   let isDown = true
