@@ -13,7 +13,8 @@ from cluster import Cluster
 
 PACKAGE = Path(__file__).parents[2]
 README = (PACKAGE / "README.md").read_text()
-FIRST, *OTHERS = re.findall(r"(?ms)^```python\n(.*?)^```", README)
+REFERENCE = (PACKAGE / "docs/reference.md").read_text()
+FIRST, *OTHERS = re.findall(r"(?ms)^```python\n(.*?)^```", README + REFERENCE)
 HEAD = "from holdfast_client import Holdfast\n\nhf = Holdfast()\n"
 PROGRAMS = [FIRST, *(HEAD + code for code in OTHERS)]
 PYDANTIC_AI = "\n".join(
@@ -23,10 +24,10 @@ INSTALLS = re.findall(r"(?m)^ {4}(pip .*)", README)
 # None: it is a worker, which runs until it gets a signal.
 OUTPUTS = [
     "question: Ada\nanswer: Hello, Ada\n",
-    "carts/ada {'apples': 4}\n",
-    "1\n",
     None,
     "hello 0 0\n",
+    "carts/ada {'apples': 4}\n",
+    "1\n",
     "",
 ]
 

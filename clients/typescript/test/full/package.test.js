@@ -10,13 +10,13 @@ import { PACKAGE, Project, TOP, codeOf } from '../lib/project.js'
 const README = join(PACKAGE, 'README.md')
 const project = new Project()
 
-// What the blocks print, in their order.
+// What the blocks of the README and the reference print, in their order.
 const OUTPUTS = [
   'question: Ada\nanswer: Hello, Ada\n',
-  'carts/ada { apples: 4 }\n',
-  '1\n',
   "{ to: 'ada@example.com' }\n",
   'hello\n',
+  'carts/ada { apples: 4 }\n',
+  '1\n',
   '',
 ]
 
@@ -28,9 +28,9 @@ test('the commands of the README install the package, and nothing else', async (
 })
 
 for (const extension of ['mjs', 'cjs']) {
-  test(`the code of the README runs as .${extension}`, async () => {
+  test(`the code of the README and the reference runs as .${extension}`, async () => {
     const cluster = await Cluster.start()
-    const [first, ...others] = codeOf(README)
+    const [first, ...others] = [README, join(PACKAGE, 'docs/reference.md')].flatMap(codeOf)
     const head = first.slice(0, first.indexOf('async function'))
     const complete = (code) => {
       const [imports = ''] = /^import .*\n/.exec(code) ?? []
