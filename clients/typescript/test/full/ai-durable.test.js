@@ -437,7 +437,8 @@ test('a call that its schema rejected does not execute in a replay, although the
   assert.deepEqual([result, booked], ['Done', [2]])
 })
 
-// A new option of the SDK fails this test. Find out whether a replay runs its code again, and say so in docs/ai.md.
+// A new option of the SDK fails this test. Find out whether a replay runs its code again, and say so in
+// docs/ai-durable.md.
 const OPTIONS = {
   recorded: 'model tools',
   repeats: `experimental_download experimental_onStart experimental_onStepStart experimental_onToolCallFinish

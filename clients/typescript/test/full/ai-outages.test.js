@@ -1,4 +1,5 @@
-// The workers of docs/ai.md, with the SDK's own packages for OpenAI and Anthropic, while their provider fails.
+// The workers of docs/ai.md and docs/ai-durable.md, with the SDK's own packages for OpenAI and Anthropic, while their
+// provider fails.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
@@ -18,7 +19,8 @@ import { PACKAGE, codeOf } from '../lib/project.js'
 import { faults, startProvider } from '../lib/provider.js'
 
 const cluster = await Cluster.start({ size: 1 })
-const fileOf = (name) => codeOf(join(PACKAGE, 'docs/ai.md')).find((code) => code.startsWith(`// ${name}\n`))
+const FILES = ['docs/ai.md', 'docs/ai-durable.md'].flatMap((page) => codeOf(join(PACKAGE, page)))
+const fileOf = (name) => FILES.find((code) => code.startsWith(`// ${name}\n`))
 const MODELS = {
   OpenAI: (baseURL) => createOpenAI({ baseURL, apiKey: 'none' }).chat('mock'),
   Anthropic: (baseURL) => createAnthropic({ baseURL, apiKey: 'none' })('claude-sonnet-4-5'),

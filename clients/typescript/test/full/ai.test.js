@@ -1,8 +1,10 @@
 // The AI SDK's own chat with holdfast-client/ai, on three real nodes.
 import assert from 'node:assert/strict'
+import { execFileSync, spawn } from 'node:child_process'
 import { generateKeyPairSync, randomUUID, sign } from 'node:crypto'
+import { once } from 'node:events'
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { after, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath, pathToFileURL } from 'node:url'
@@ -362,13 +364,14 @@ test('bad arguments are refused with their names', async () => {
   await assert.rejects(new HoldfastChatTransport().reconnectToStream({ chatId: 'c' }), refused('chat'))
 })
 
-test('the code of docs/ai.md runs', async (t) => {
+test('the code of docs/ai.md and docs/ai-durable.md runs', async (t) => {
   const inApp = (name) => join(cluster.directory, 'app', name)
   mkdirSync(inApp('node_modules/@ai-sdk'), { recursive: true })
   symlinkSync(PACKAGE, inApp('node_modules/holdfast-client'))
   symlinkSync(join(PACKAGE, 'node_modules/ai'), inApp('node_modules/ai'))
   symlinkSync(join(TOP, 'node_modules/@ai-sdk/react'), inApp('node_modules/@ai-sdk/react'))
-  for (const code of codeOf(join(PACKAGE, 'docs/ai.md'))) writeFileSync(inApp(code.match(/\w+\.js/)[0]), code)
+  const pages = ['docs/ai.md', 'docs/ai-durable.md'].map((page) => join(PACKAGE, page))
+  for (const code of pages.flatMap(codeOf)) writeFileSync(inApp(code.match(/\w+\.js/)[0]), code)
   writeFileSync(inApp('package.json'), '{ "type": "module" }')
   writeFileSync(inApp('login.js'), "export const userOf = () => 'ann'")
   const parts = [
@@ -384,24 +387,36 @@ test('the code of docs/ai.md runs', async (t) => {
     export const model = { specificationVersion: 'v3', provider: 'fake', modelId: 'fake', supportedUrls: {}, doStream }
     export const tools = {}`,
   )
-  await hf.request('PUT', '/v1/namespaces/docs')
   const { endpoints, ca, token } = cluster
-  const variables = {
+  writeFileSync(inApp('ca.pem'), ca)
+  const [setUp, start] = Array.from(readFileSync(pages[0], 'utf8').matchAll(/^```sh\n(.*?)^```/gms), ([, code]) => code)
+  const administrator = {
+    PATH: `${dirname(process.env.HOLDFASTD)}:${process.env.PATH}`,
     HOLDFAST_ENDPOINTS: endpoints,
-    HOLDFAST_NAMESPACE: 'docs',
-    HOLDFAST_CA: ca,
+    HOLDFAST_CA: 'ca.pem',
     HOLDFAST_TOKEN: token,
   }
+  execFileSync('sh', ['-ec', setUp], { cwd: inApp('.'), env: administrator })
+  const variables = {
+    HOLDFAST_ENDPOINTS: endpoints,
+    HOLDFAST_NAMESPACE: 'shop',
+    HOLDFAST_CA: ca,
+    HOLDFAST_TOKEN: readFileSync(inApp('chat.token'), 'utf8').trim(),
+  }
+  const script = start.replace(/https:\S+/, endpoints.join()).replace(/^node/m, 'exec node')
+  const main = spawn('sh', ['-ec', script], { cwd: inApp('.'), stdio: ['ignore', 'ignore', 'inherit'] })
+  const exit = once(main, 'exit')
+  t.after(() => main.kill('SIGKILL'))
   Object.assign(process.env, variables)
   t.after(() => Object.keys(variables).forEach((name) => delete process.env[name]))
   const load = (name) => import(pathToFileURL(inApp(name)))
-  const [route, { worker }, { openChat }] = await Promise.all(['route.js', 'worker.js', 'page.js'].map(load))
-  t.after(() => worker.close())
+  const [route, { openChat }] = await Promise.all(['route.js', 'page.js'].map(load))
 
   const { api } = await serve((request) => route[request.method](request))
   const [first, second] = [openChat('c', api), openChat('c', api)]
   await first.sendMessage({ text: 'Hi' })
-  await worker.close()
+  main.kill('SIGTERM')
+  assert.deepEqual(await exit, [0, null])
   const agent = await load('agent.js')
   t.after(() => agent.worker.close())
   await first.sendMessage({ text: 'Again' })
