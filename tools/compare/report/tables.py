@@ -39,6 +39,7 @@ def blocks(results: Results) -> dict[str, str]:
     """Returns the Markdown to insert into the manual, by the name of its marker."""
     outputs = {part: Output(part, results.output(part)) for part in PARTS}
     texts = {"machine": f"Commit `{results.commit}` was measured on {results.machine}."}
+    texts["burst"] = burst_sentence(outputs["bursts"])
     for function, parts in _tables.items():
         header, *rows = function(*(outputs[part] for part in parts))
         lines = (f"| {' | '.join(row)} |" for row in [header, ["---"] * len(header), *rows])
@@ -75,37 +76,44 @@ def _summary(values: list[float], places: int) -> str:
 # --- README.md ------------------------------------------------------------------------------------
 
 
-@from_parts("turns", "large", "steps", "workers", "steady", "bursts", "failover", "pauses")
+def _first_tokens(output: Output) -> tuple[str, str]:
+    """Returns the time to the first token with Holdfast and with Redis, both from Node.js."""
+    row = "time to the first token"
+    return _in_ms(output.cell(row, NODE)), _in_ms(output.cell(row, REDIS))
+
+
+def _in_ms(cell: str) -> str:
+    """Puts the unit after the median, so that "59 (56 to 66)" becomes "59 ms (56 to 66)"."""
+    median, parenthesis, rest = cell.partition(" (")
+    return f"{median} ms{parenthesis}{rest}"
+
+
+@from_parts("turns", "steps", "workers", "steady", "failover")
 def overview(*outputs: Output) -> Rows:
-    turns, large, steps, workers, steady, bursts, failover, pauses = outputs
-    yield "", "Holdfast", "compared with"
+    turns, steps, workers, steady, failover = outputs
+    yield "measurement", "Holdfast", "alternative"
     ours, theirs = (turns.cell(system, "turns/s") for system in BOTH)
-    yield "chat turns per second", ours, f"PostgreSQL: {theirs}"
-    for title, row in (
-        ("the same, one node on a cloud disk", "512 MiB: turns/s"),
-        ("a full backup of that node, s", "full backup"),
-    ):
-        ours, theirs = (large.cell(row, system) for system in _large_systems(large))
-        yield title, ours, f"PostgreSQL: {theirs}"
-    ours, theirs = (steps.cell(system, "64 tasks") for system in ("Holdfast", "DBOS"))
-    yield "durable steps per second", ours, f"DBOS: {theirs}"
+    yield "chat turns (question and answer) per second", ours, f"PostgreSQL: {theirs}"
+    ours, theirs = (steps.cell(system, "64 tasks") for system in ("Holdfast", "Restate"))
+    yield "durable steps per second", ours, f"Restate: {theirs}"
     ours, theirs = (
         workers.cell(row, "tasks per second") for row in ("Holdfast", "the same, with batching")
     )
     yield "tasks per second", ours, f"Graphile Worker with batching: {theirs}"
-    for title, table, system in (
-        ("first token of 1000 answers streamed from Node.js, asked within 8 s, ms", steady, NODE),
-        ("the same in a burst of 1 s, ms", bursts.table("1000 "), NODE),
-        ("the same burst from Python, ms", bursts.table("1000 "), PYTHON),
-        ("a burst of 5000 from Node.js, ms", bursts.table("5000 "), NODE),
-    ):
-        ours, theirs = (table.cell("time to the first token", name) for name in (system, REDIS))
-        yield title, ours, f"Redis: {theirs}" if system == NODE else ""
-    for ending in ENDINGS:
-        ours, theirs = (_failover(failover, f"{x}, plain", ending) for x in ("holdfast", "etcd"))
-        yield f"failover after a {ending} process, ms", ours, f"{failover.find(ETCD)}: {theirs}"
-        pause = pauses.cell(_pause_row("leader", ending, "TypeScript"), "tokens")
-        yield "pause of the tokens that it was streaming with heartbeats, ms", pause, ""
+    ours, theirs = _first_tokens(steady)
+    yield "time to the first token, with 1000 answers streaming", ours, f"Redis: {theirs}"
+    ours, theirs = (
+        _in_ms(_failover(failover, f"{system}, plain", "frozen")) for system in ("holdfast", "etcd")
+    )
+    yield "failover after the leader freezes", ours, f"etcd: {theirs}"
+
+
+def burst_sentence(bursts: Output) -> str:
+    ours, theirs = _first_tokens(bursts.table("5000 "))
+    return (
+        f"When 5000 questions arrive within a second, the first token takes {ours} with Holdfast, "
+        f"and {theirs} with Redis."
+    )
 
 
 # --- docs/performance.md --------------------------------------------------------------------------
@@ -281,7 +289,7 @@ def recovery(*runs: Output) -> Rows:
         ),
         (
             "a region is lost, and a",
-            "[standby](restore.md#recover-from-a-lost-majority) takes over",
+            "[standby](recovery.md#recover-from-a-lost-majority) takes over",
         ),
         (
             "a region is lost, and the",
@@ -366,7 +374,8 @@ def variants(output: Output) -> Rows:
         "tasks retained for a day",
     ):
         requests = output.cell(row, "disk requests per turn", 1)
-        yield row, output.cell(row, "turns/s, 64 clients"), requests
+        title = "default settings" if row == "no change" else row
+        yield title, output.cell(row, "turns/s, 64 clients"), requests
 
 
 @from_parts("search")
