@@ -7,7 +7,7 @@
 
 struct download_response {
     /* Set by the caller. The strings are borrowed. */
-    const char *noun; /* For messages: "snapshot" or "export". */
+    const char *noun; /* The word used in messages: "snapshot" or "export". */
     const char *content_type;
     const char *file_name; /* If NULL, the file name is derived from the revision. */
     /* The id to put in the Content-Location header; NULL to omit that header. */
