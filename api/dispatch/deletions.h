@@ -10,7 +10,7 @@
 
 /* One audited deletion. It omits the ids of the calling user and of an erased user. */
 struct deletion {
-    struct slice action; /* For example "delete-session". */
+    struct slice action; /* The kind of deletion, for example "delete-session". */
     struct slice target; /* The target and the detail may be empty. */
     struct slice detail;
 };
