@@ -10,7 +10,8 @@
 
 #include "base/core/buffer.h"
 
-#define JWK_ALGORITHMS "RS, PS and ES with 256, 384 or 512, and EdDSA" /* For error messages. */
+/* The supported algorithms and curves, as listed in error messages. */
+#define JWK_ALGORITHMS "RS, PS and ES with 256, 384 or 512, and EdDSA"
 #define JWK_CURVES     "P-256, P-384, P-521, Ed25519 or Ed448"
 
 #define JWK_CURVE_BYTES 66u /* The largest coordinate size of any curve (P-521). */
