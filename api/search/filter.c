@@ -28,7 +28,7 @@ struct condition {
     unsigned end; /* The index after this condition's last nested condition. */
     /* The digests of the operands. For range tests, the operand itself: a string or a double. */
     struct buffer operand;
-    uint8_t kind;       /* For range tests: kind_of() the operand. */
+    uint8_t kind;       /* The operand's kind_of(); used only by range tests. */
     size_t most_values; /* The number of JSON values in the largest operand. */
 };
 

@@ -1,4 +1,4 @@
-/* The handler of searches. */
+/* The HTTP handler for item searches, and its limits. */
 #ifndef HOLDFAST_API_SEARCH_HANDLERS_H
 #define HOLDFAST_API_SEARCH_HANDLERS_H
 

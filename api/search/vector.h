@@ -33,8 +33,8 @@ enum vector_verdict {
 
 struct vector_score {
     enum vector_verdict verdict;
-    double score;      /* For VECTOR_SCORED: from -1 to 1. */
-    size_t dimensions; /* For VECTOR_OTHER_LENGTH: the stored vector's length. */
+    double score;      /* The similarity, from -1 to 1; valid with VECTOR_SCORED. */
+    size_t dimensions; /* The stored vector's length; valid with VECTOR_OTHER_LENGTH. */
 };
 
 /* Parse the JSON value at @place (see jsonwalk.h). Returns false unless it is an array of
