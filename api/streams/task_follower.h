@@ -12,7 +12,7 @@ struct task_follower { /* Must be zero-initialized. */
     bool wants_unfinished;
     /* Private. */
     bool has_begun;        /* The newest and (if wanted) the unfinished tasks were sent. */
-    struct buffer cursor;  /* Until @has_begun: the position in the list of the session's tasks. */
+    struct buffer cursor;  /* Position in the session's task list; used until @has_begun. */
     struct buffer ids;     /* Ids of changed tasks to send, each preceded by a length byte. */
     uint64_t ids_revision; /* The revision of the most recently noted change. */
     size_t ids_start;      /* The offset in @ids of that revision's first id. */
