@@ -20,8 +20,10 @@
  * number belongs. */
 struct poll_turns {
     atomic_uint_least64_t places[PLACES];
-    atomic_uint_least64_t alone_until_ms[PLACES]; /* Agents whose hashes collide share a value. */
-    atomic_uint times_alone[PLACES];              /* Calls counted toward LEAST_ALONE. */
+    /* Until this time, assume that no other node competes for the agent's tasks. Agents whose
+     * hashes collide share an entry. */
+    atomic_uint_least64_t alone_until_ms[PLACES];
+    atomic_uint times_alone[PLACES]; /* Calls counted toward LEAST_ALONE. */
 };
 
 struct poll_turns *poll_turns_new(void)

@@ -35,7 +35,7 @@
 
 /* An agent that has waiting polls on this thread. */
 struct polled_agent {
-    struct link link; /* In polls->agents. */
+    struct link link; /* List node in polls->agents. */
     struct polls *polls;
     uint64_t namespace_id;
     struct queue waiting;

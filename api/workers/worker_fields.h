@@ -12,7 +12,7 @@ MUST_USE enum status worker_fields_instance(struct input *input, const json_t *o
 /* A poll's body is {epoch, holding?, complete?, take?, wait_ms?}. The results of the tasks in
  * "complete" are kept as JSON text. */
 extern const struct outline worker_fields_poll_outline[];
-extern const struct outline worker_fields_outline[]; /* For agent and instance bodies. */
+extern const struct outline worker_fields_outline[]; /* Outline of agent and instance bodies. */
 MUST_USE enum status worker_fields_poll(struct input *input, const json_t *object,
                                         struct poll_operation *poll, uint64_t *wait_ms);
 /* A claim's body is {holder, holder_epoch, takeover?}, and a release's body is {epoch}. */
