@@ -2,9 +2,10 @@
 
 #include "base/core/limits.h"
 
-/* The range of budget.kept_bytes. Larger values avoid page faults in busy threads. The maximum
- * must stay below 32 MiB, the size of a table that LMDB allocates. Otherwise each test restore
- * would put that table in a thread's heap, which never returns the memory to the system. */
+/* The range of budget.kept_bytes, the free memory that malloc() keeps in a heap (M_TOP_PAD).
+ * More avoids page faults in busy threads. Stay below 32 MiB: LMDB allocates a table of that size
+ * in each test restore of a backup, and a table that fits in the padding is never returned to the
+ * system. */
 #define MOST_KEPT_BYTES  (24u << 20)
 #define LEAST_KEPT_BYTES (1u << 20)
 /* Minimum flush limits. Smaller flushes would rewrite the same B-tree pages more often. */
