@@ -17,13 +17,13 @@
 #include "base/os/thread.h"
 
 struct question {
-    struct link link; /* In the global list "questions" until the query completes. */
+    struct link link; /* Node in the global list "questions" until the query completes. */
     char host[ADDRESS_HOST_BYTES + 1];
     struct queue lookups;
 };
 
 struct lookup {
-    struct link link; /* In question->lookups until the query completes. */
+    struct link link; /* Node in question->lookups until the query completes. */
     struct question *question;
     uv_async_t async;
     void *data;
