@@ -67,8 +67,8 @@ def _parse_endpoint(word: str, scheme: str, is_variable: bool) -> Endpoint:
         raise refusal from error
     if url.scheme not in ("http", "https") or not url.hostname or re.search(r"[^!-~]|[?#]", word):
         raise refusal
-    # The default port is 7080, except in a URL. In HOLDFAST_ENDPOINTS, a URL without a path also
-    # defaults to 7080, as it does for the CLI.
+    # A bare host defaults to port 7080, and a URL to 80 or 443. In HOLDFAST_ENDPOINTS, a URL
+    # without a path defaults to 7080, as it does for the CLI.
     if port is None:
         is_url = "://" in word and (url.path.strip("/") or not is_variable)
         port = (443 if url.scheme == "https" else 80) if is_url else DEFAULT_PORT
