@@ -262,8 +262,8 @@ class DraftSender:
     def _finish(self, update: Update, covered: int) -> None:
         """Finishes an update, and schedules its draft again if there is more to send.
 
-        A stopped draft is scheduled if it still needs the request that ends it. Any other draft is
-        scheduled if it has more than `covered` parts.
+        `covered` is the number of leading parts that need no further update. Once the draft is
+        stopped, only its end request can remain to be sent.
         """
         draft = update.draft
         with draft.mutex:

@@ -28,7 +28,8 @@ async def read_waited_ms(scope: Scope, task: TaskRow) -> float | None:
     except HoldfastError as error:
         logger.warning("cannot read whether task %r waits for its provider: %s", task.id, error)
         return None
-    # Skip entries from before a manual retry or a stored step, both of which reset `attempt` to 1.
+    # Keep only the last `attempt - 1` attempts. Older ones predate a manual retry or a saved step,
+    # both of which reset `attempt` to 1.
     attempts = (load(TaskRow, reply.body).attempts or [])[1 - task.attempt :]
     first = next((each for each in attempts if each.error and each.error.type == OUTAGE_TYPE), None)
     if first is None and attempts and task.attempt >= task.max_attempts:

@@ -23,8 +23,8 @@ DEFAULT_TTL_MS = 15_000
 # The usual long-poll time. Short, because a frozen node is noticed only when a poll is overdue.
 USUAL_WAIT_MS = 2000
 LONGEST_WAIT_MS = 30_000  # The long-poll limit if the lease is longer than the default.
-# The long-poll time while a stopped handler or an isolated task (suspects.py) runs. It is short
-# because the worker can take more tasks once that handler ends, but must ask in a new poll.
+# The long-poll time while a run is ending (its handler was interrupted or has returned), or a task
+# runs in isolation (suspects.py). Capacity will free up soon, and only a new poll can use it.
 SHORT_WAIT_MS = 200
 
 
