@@ -75,8 +75,8 @@ def cut(
     """Splits `data` into pieces, and appends the writes that store them to `writes`.
 
     Returns the stored reference and its ChainEnd. Up to `small` bytes are stored inline instead,
-    with no ChainEnd. If `data` extends the value stored up to `before`, only the new bytes are
-    written, and these writes fail if that chain was deleted or extended in the meantime.
+    with no ChainEnd. `before` is the end of an existing chain of pieces. If `data` extends that
+    chain's value, only the new bytes are written, and the writes fail if the chain has changed.
     """
     if len(data) <= small:
         return {"base64": _base64(data)}, None
