@@ -108,7 +108,9 @@ class _Backend(engine.JournalCallableOperationBackend[Policy]):
         config: Policy,
     ) -> object:
         if isinstance(operation_id, engine.EventStreamHandlerId) and self._owner.writes_draft:
-            return await body()  # write_draft() ignores these events, so they need no record.
+            # This operation delivers an event from outside a model request, such as a tool call.
+            # write_draft() uses only the model's text, so do not journal the operation.
+            return await body()
         scope, kind, label = _scope.get(), "other", name.removeprefix(f"{self._owner.name}__")
         if isinstance(operation_id, engine.ModelRequestId):
             kind, label = "model", ""

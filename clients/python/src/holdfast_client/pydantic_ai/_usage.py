@@ -29,10 +29,9 @@ class _Details(dict[str, int]):
 
 
 class _View(RunUsage):
-    """A proxy for the run's usage, which also sums the changes made through it in `added`.
+    """A proxy that forwards changes to the run's shared usage, so that limits cover the whole run.
 
-    Usage limits therefore apply to the whole run, and parallel tools do not count each other's
-    usage.
+    It also sums the changes in `added`, so that each parallel tool records only its own usage.
     """
 
     __slots__ = ("_added", "_shared")
