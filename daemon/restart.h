@@ -7,8 +7,8 @@
 
 /* State that the process passes to its successor across a restart. */
 struct restart_note {
-    /* If true, this node stays drained if it was (node_owns_drain()). If false, the restart ends
-     * a drain, as a normal start does. */
+    /* The value of node_owns_drain() before the restart. If true, an existing drain survives the
+     * restart. If false, the drain ends, as on a normal start. */
     bool owns_drain;
     enum snapshot_fault snapshot_fault;
 };
