@@ -49,8 +49,8 @@ static void note(struct change_requests *requests, struct member_change *change,
         return;
     case MEMBERSHIP_UNDER_WAY:
         change->was_agreed = true;
-        /* Do not resend a RESTART: the leader must not grant permission to restart after the
-         * requester has stopped waiting. */
+        /* Fail a RESTART now instead of resending it: the leader could grant a resent request
+         * after the requester has stopped waiting. */
         if (change->kind == MEMBER_CHANGE_RESTART) {
             finish(requests, change, STATUS_TIMEOUT);
         }
