@@ -8,7 +8,7 @@
 #define MAX_BATCH_ENTRIES (1U << 18)
 #define LAST_ENTRY_TYPE   3U
 
-/* --- The checksum --- */
+/* --- Computing batch checksums --- */
 
 static uint32_t tables[8][256];
 static pthread_once_t tables_once = PTHREAD_ONCE_INIT;
@@ -145,8 +145,8 @@ bool log_batch_is_in(struct slice bytes)
 /* --- Bad batches --- */
 
 /* Estimate the size of the bad batch at the start of @bytes; it may exceed @bytes.size. If the
- * header is invalid, count only up to its first implausible entry. Otherwise a corrupt entry count
- * would extend the batch into the zeros after the log, and make it look torn. */
+ * header is invalid, stop at its first implausible entry, so that a corrupt entry count cannot
+ * extend the batch into the zeros after the log and make it look torn. */
 static uint64_t extent_of(struct slice bytes)
 {
     const uint64_t n_claimed = read_head(bytes).n_entries;
