@@ -9,7 +9,9 @@
 #include <stdint.h>
 
 struct level_age {
-    bool is_new_cluster; /* Set by the owner. If true, the first level seen needs no delay. */
+    /* Set by the owner. A new cluster may adopt the first feature level that all members support
+     * without the usual waiting period. */
+    bool is_new_cluster;
     /* Private. */
     unsigned level; /* Highest level that all members support; 0 if not known yet. */
     uint64_t since_ms;

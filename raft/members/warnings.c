@@ -214,7 +214,7 @@ static void look_at_member(struct search *search, const struct node_member *memb
     }
 }
 
-/* --- The cluster --- */
+/* --- Warnings about the cluster and its members --- */
 
 /* Append a name to the list in @text, if there is room. */
 static void append_name(char *text, size_t size, const char *name)
@@ -405,8 +405,8 @@ static void look_at_schedules(struct search *search)
     }
 }
 
-/* True if member @id needs the state. Another member counts only if it is in contact, and no
- * transfer to it is running. This node is checked separately: if new, it is not listed yet. */
+/* True if member @id awaits a state transfer. A peer must also be in contact, with no transfer
+ * running. For this node, use status->causes, because a new node is not in status->members yet. */
 static bool is_waiting_for_state(const struct node_status *status, uint64_t id)
 {
     if (id == status->id) {
