@@ -12,7 +12,7 @@ struct listed_node {
 
 struct initial_cluster {
     unsigned n;
-    struct listed_node nodes[LIMIT_MEMBERS]; /* In the order of the list. */
+    struct listed_node nodes[LIMIT_MEMBERS]; /* The nodes, in the order they were listed. */
 };
 
 /* Parse "n1=HOST:PORT,n2=HOST:PORT,...". Blanks between entries are allowed. A malformed @list

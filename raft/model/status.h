@@ -119,8 +119,8 @@ struct node_member {
     bool healthy;             /* Heard within 1 s, connected, not low on disk, and not diverged. */
     uint64_t unreached_ms;    /* Time without a connection to the member; 0 while connected. */
     enum node_link link;      /* The kind of connection to the member. */
-    bool is_short_of_disk;    /* From the member's last status report. */
-    uint64_t free_disk_bytes; /* From the member's last status report; UINT64_MAX if unknown. */
+    bool is_short_of_disk;    /* The member last reported that it is low on disk space. */
+    uint64_t free_disk_bytes; /* Free space that the member last reported; UINT64_MAX if unknown. */
     /* The member needs a state transfer: it is behind the leader's log, or new and far behind. */
     bool needs_state;
     struct state_progress receiving; /* The progress of the member's state transfer. */
