@@ -362,7 +362,7 @@ void timekeeper_look(struct timekeeper *keeper, uint64_t now_ms)
     keeper->known_term = term;
 }
 
-/* --- The thread --- */
+/* --- Main loop of the timekeeper thread --- */
 
 /* Returns false if the thread must stop. */
 static bool wait_for_next_look(struct timekeeper *keeper)
