@@ -34,10 +34,11 @@ struct condition_voters {
 
 /* The values that a node loads from its disk at startup. */
 struct condition_start {
-    unsigned level;                 /* The cluster's feature level; 0 if unknown. */
-    char reason[ERROR_MAX_TEXT];    /* Why the node is in doubt; "" if it is not. */
-    bool is_refilling;              /* The node is in doubt because its log was set aside. */
-    struct condition_voters voters; /* From the identity file; used while the log is refilled. */
+    unsigned level;              /* The cluster's feature level; 0 if unknown. */
+    char reason[ERROR_MAX_TEXT]; /* Why the node is in doubt; "" if it is not. */
+    bool is_refilling;           /* The node is in doubt because its log was set aside. */
+    /* The voters recorded in the identity file; used while the log is refilled. */
+    struct condition_voters voters;
     struct sightings sightings;
 };
 

@@ -47,7 +47,7 @@ static bool may_exist(const char *directory, const char *entry)
     return !is_absent;
 }
 
-/* --- The state --- */
+/* --- Opening and checking the state database --- */
 
 /* Returns STATUS_NOT_FOUND if the directory has no state. */
 static enum status open_state(const char *directory, struct store **store, struct error *error)
