@@ -277,7 +277,8 @@ static void get_timeout(struct wire_reader *reader, struct raft_timeout_now *tim
 
 bool message_encode(const struct raft_message *message, unsigned *entry, struct buffer *bytes)
 {
-    wire_put_u8(bytes, (uint8_t)message->type); /* libraft's wire format has the same numbers. */
+    /* The enum values are stable enough to send: libraft's own wire format uses them too. */
+    wire_put_u8(bytes, (uint8_t)message->type);
     switch (message->type) {
     case RAFT_APPEND_ENTRIES:
         return put_append(bytes, &message->append_entries, entry);

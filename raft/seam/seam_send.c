@@ -13,7 +13,7 @@
 
 struct send {
     struct raft_io_send real;
-    struct link link; /* In seam->unsent or seam->taken. */
+    struct link link; /* List node in seam->unsent or seam->taken. */
     struct seam *seam;
     struct raft_io_send *request;
     raft_io_send_cb cb;
