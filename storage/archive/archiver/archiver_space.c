@@ -13,8 +13,9 @@
 
 /* A job's overhead: one segment in a work file, and one segment of margin above the reserve. */
 #define JOB_BYTES (2ull * REPOSITORY_OBJECT_BYTES)
-/* Incremental backups may use the reserved disk space (reserve_bytes) until only
- * 1/DELTA_RESERVE_PARTS of it is free, because client writes also continue within the reserve. */
+/* Client writes continue within the disk reserve (reserve_bytes), so their incremental backups
+ * must too. These may use all but 1/DELTA_RESERVE_PARTS of it; archiver_want_room_for_delta() has
+ * one exception. */
 #define DELTA_RESERVE_PARTS 8u
 
 static uint64_t minus(uint64_t a, uint64_t b)
@@ -161,7 +162,7 @@ enum status archiver_make_room(struct archiver *archiver, enum job_kind kind, st
     return status != STATUS_OK && waits_for_temporary(archiver, bytes) ? STATUS_END : status;
 }
 
-/* --- The forecast --- */
+/* --- Forecasting disk usage --- */
 
 /* Add 10%, so that the low-space warning appears before a backup fails. */
 static uint64_t with_margin(uint64_t bytes)

@@ -25,7 +25,8 @@ static enum status make_deltas(struct archiver *archiver, bool is_forced, struct
     enum status status = STATUS_OK;
 
     journal_statistics(archiver->options.journal, &journal);
-    /* If the chain's history is unconfirmed, compare again: the journal may have caught up. */
+    /* If the backup chain is not known to match this cluster's history, compare its end with the
+     * journal again, because the journal may have caught up. */
     if (archiver->chain.history != CHAIN_OWN) {
         status = archiver_check_end(archiver, error);
         /* Replace STATUS_NOT_FOUND, which callers would mistake for a gap in the journal. */

@@ -328,7 +328,7 @@ static enum status export_copy(struct job *job, struct error *error)
     return status;
 }
 
-/* --- The thread --- */
+/* --- Running a job on its own thread --- */
 
 void job_remove_copy(const char *copy_directory)
 {
