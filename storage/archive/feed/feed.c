@@ -130,7 +130,7 @@ static void *run(void *data)
     return NULL;
 }
 
-/* --- The consumer --- */
+/* --- Starting, reading and stopping a feed --- */
 
 struct feeds *feeds_open(const struct feeds_options *options)
 {
