@@ -161,7 +161,8 @@ static enum status add_addresses(struct postgres_targets *targets,
 
 /* --- The URL's host list --- */
 
-/* Return a connection parameter as libpq would: from the URL, or else from the environment. */
+/* Return a connection parameter from the URL or, unless @has_service, from its environment
+ * variable. Returns NULL if it is unset or empty. */
 static const char *value_of(const PQconninfoOption *options, const char *keyword, bool has_service)
 {
     const char *value;
