@@ -7,7 +7,7 @@
 #include "base/text/uuid.h"
 #include "storage/archive/restore/restore_private.h"
 
-/* --- The chains --- */
+/* --- Loading backup chains and finding their ends --- */
 
 struct choice {
     struct restore *restore;

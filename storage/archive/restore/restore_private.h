@@ -52,7 +52,7 @@ struct restore {
 
     struct chain_reader *chains; /* The cluster's chains, in order of preference. */
     size_t n_chains;
-    struct restore_start *starts; /* In order of preference. */
+    struct restore_start *starts; /* Possible starting points, in order of preference. */
     size_t n_starts;
     const char *damaged_end; /* Why the newest log entries are unreadable, or NULL. */
 
