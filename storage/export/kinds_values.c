@@ -228,8 +228,9 @@ static bool write_key_base64(const void *base, struct buffer *text)
     return true;
 }
 
-/* A response that is too large for a command might exceed the line limit too, so it is written as
- * null. An import reports it as skipped. */
+/* Write the response stored for an idempotency key as base64. Write null if it is empty, or if
+ * it exceeds LIMIT_COMMAND_BYTES and could make the line too long. An import reports it as
+ * skipped. */
 static bool write_stored(const void *base, struct buffer *text)
 {
     struct slice stored = ((const struct import_record *)base)->answer.stored;

@@ -41,7 +41,7 @@ static void begin_line(const char *kind, struct buffer *text)
     buffer_append_byte(text, '"');
 }
 
-/* --- The header --- */
+/* --- Writing and parsing an export's header line --- */
 
 #define FIELD_BASE struct export_header
 #define FIELD_QUOTA(field, quota)                                                                  \
