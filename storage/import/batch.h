@@ -18,18 +18,18 @@ struct import_batch {
     const char *refusal; /* Message for OUTCOME_INVALID_RECORD; NULL unless rejected. */
 };
 
-/* In objects.c: */
+/* Functions defined in objects.c. */
 MUST_USE enum status import_item(struct import_batch *batch, const struct import_record *record);
 MUST_USE enum status import_erasure(struct import_batch *batch, const struct erasure_row *given);
 MUST_USE enum status import_answer(struct import_batch *batch, const struct import_answer *given);
-/* In sessions.c: */
+/* Functions defined in sessions.c. */
 MUST_USE enum status import_event(struct import_batch *batch, const struct import_event *given);
 MUST_USE enum status import_event_id(struct import_batch *batch,
                                      const struct import_event_id *given);
 MUST_USE enum status import_session(struct import_batch *batch, const struct import_record *record);
 MUST_USE enum status import_deleted_session(struct import_batch *batch,
                                             const struct import_deleted_session *given);
-/* In tasks.c: */
+/* Functions defined in tasks.c. */
 MUST_USE enum status import_agent(struct import_batch *batch, const struct agent_row *given);
 MUST_USE enum status import_task(struct import_batch *batch, const struct import_task *given);
 MUST_USE enum status import_task_step(struct import_batch *batch, const struct import_step *given);
