@@ -13,7 +13,7 @@ struct patch_member {
     struct slice value; /* Compact JSON; empty for an object. */
     uint32_t n_inside;  /* Number of descendants, which follow in the list. */
     uint32_t parent;    /* List index of the enclosing object. */
-    bool is_merged;     /* For the caller's use; initially false. */
+    bool is_merged;     /* A flag that the caller may set; initially false. */
 };
 
 struct patch {
