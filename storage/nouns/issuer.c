@@ -190,7 +190,7 @@ static enum status write_row(struct execution *execution, const struct issuer_ro
     return status == STATUS_OK ? write_summary(execution, count) : status;
 }
 
-/* --- The operations --- */
+/* --- Creating, changing, deleting and listing issuers --- */
 
 struct found {
     struct issuer_row row; /* row.revision is 0 if the issuer does not exist. */

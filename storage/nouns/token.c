@@ -215,7 +215,7 @@ enum status token_close_cluster(struct execution *execution)
     return write_row(execution, &none);
 }
 
-/* --- The operations --- */
+/* --- Creating, changing and deleting tokens --- */
 
 struct found {
     struct token_row row;
