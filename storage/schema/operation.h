@@ -123,7 +123,7 @@ enum ttl_kind {
 
 struct ttl {
     enum ttl_kind kind;
-    uint64_t ms; /* With TTL_SET: 1 to LIMIT_TTL_MS. */
+    uint64_t ms; /* The time to live if @kind is TTL_SET: 1 to LIMIT_TTL_MS. */
 };
 
 /* Stored: never change or reuse a number. */
@@ -180,7 +180,7 @@ struct new_event {
 void new_event_hash(const struct new_event *event, uint64_t hash[2]);
 
 struct item_operation {
-    struct slice key; /* With DELETE_PREFIX: the prefix. */
+    struct slice key; /* The item's key, or the key prefix for DELETE_PREFIX. */
     /* PUT: the bytes as sent. PATCH: a JSON merge patch. ADD: an integer. */
     struct slice value;
     enum content_kind content;
@@ -191,7 +191,7 @@ struct item_operation {
 
 struct session_operation {
     struct slice id;
-    struct session_fields fields; /* For PUT and PATCH. TOUCH uses only fields.ttl. */
+    struct session_fields fields; /* The values for PUT and PATCH. TOUCH uses only fields.ttl. */
     bool server_made_id;          /* True for POST, whose response is 201 with Location. */
 };
 

@@ -47,7 +47,7 @@
 #define MEMBER_FLAG_RESTARTED 4u
 #define MEMBER_FLAGS          8u /* Exclusive upper bound of the combined flags. */
 
-/* --- The decoder ------------------------------------------------------------------------------ */
+/* --- Helpers for decoding and validating fields --- */
 
 void decoder_refuse(struct decoder *decoder, enum status status, const char *refusal)
 {

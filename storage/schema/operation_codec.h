@@ -46,7 +46,7 @@ extern const struct operation_body operation_body_feature;
 extern const struct operation_body operation_body_erasure;
 extern const struct operation_body operation_body_token;
 extern const struct operation_body operation_body_issuer;
-/* In tasks/codec.c: */
+/* Codecs defined in tasks/codec.c. */
 extern const struct operation_body operation_body_agent;
 extern const struct operation_body operation_body_bulk;
 extern const struct operation_body operation_body_instance;
@@ -58,7 +58,7 @@ extern const struct operation_body operation_body_step;
 extern const struct operation_body operation_body_claim;
 extern const struct operation_body operation_body_schedule;
 extern const struct operation_body operation_body_runs;
-/* In import/codec.c: */
+/* Codecs defined in import/codec.c. */
 extern const struct operation_body operation_body_import_begin;
 extern const struct operation_body operation_body_import_batch;
 extern const struct operation_body operation_body_import;

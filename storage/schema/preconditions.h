@@ -17,7 +17,7 @@ enum condition_kind { CONDITION_NONE = 0, CONDITION_ANY = 1, CONDITION_TAGS = 2 
 
 struct condition {
     enum condition_kind kind;
-    uint32_t n_tags;           /* With CONDITION_TAGS: 1 to LIMIT_TAGS. */
+    uint32_t n_tags;           /* Number of @tags with CONDITION_TAGS: 1 to LIMIT_TAGS. */
     uint64_t tags[LIMIT_TAGS]; /* The ETags to match, each a revision. */
 };
 
