@@ -55,7 +55,7 @@ struct task_operation {
      * or an error, SUSPEND its timeout in @delay_ms, and SIGNAL a value. */
     struct slice name;
     bool has_error;
-    bool waits_for_children; /* For SUSPEND. Needs FEATURE_LEVEL_CHILDREN. */
+    bool waits_for_children; /* Only SUSPEND uses this flag. Needs FEATURE_LEVEL_CHILDREN. */
 };
 
 struct poll_operation {
