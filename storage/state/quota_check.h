@@ -8,7 +8,8 @@
  * same amount is subtracted when the response expires a day later. */
 static inline uint64_t quota_answer_bytes(struct slice key, size_t result_bytes)
 {
-    const uint64_t overhead_bytes = 128; /* For the record and its expiry queue entry. */
+    /* A fixed charge for the stored record and its expiry queue entry. */
+    const uint64_t overhead_bytes = 128;
 
     return overhead_bytes + key.size + result_bytes;
 }
