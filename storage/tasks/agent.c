@@ -308,7 +308,7 @@ enum status agent_count_instance(struct execution *execution, uint64_t agent, bo
     return status;
 }
 
-/* --- The operations --- */
+/* --- Creating, changing and deleting agents --- */
 
 /* Read the agent and check the preconditions. Returns false with an error in *@status or a
  * rejection in @result. A missing agent is rejected if @is_needed; otherwise @row is zeroed. */

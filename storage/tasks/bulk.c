@@ -18,8 +18,8 @@ static bool is_selected(const struct bulk_operation *given, const struct task_ro
            (!given->has_type || slice_equals(type, given->type));
 }
 
-/* Apply @action to the task and increment *@changed. A purge skips a task that its parent or the
- * task that it blocks still needs (join.h). */
+/* Apply @action to the task and increment *@changed. A purge skips tasks that a parent or a
+ * blocked task still needs (join.h). */
 static enum status act(struct execution *execution, enum bulk_action action, struct task_row *row,
                        uint64_t *changed)
 {

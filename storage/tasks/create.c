@@ -397,7 +397,7 @@ enum status life_create(struct execution *execution, const struct new_task *give
     return create(&creation, given, &id);
 }
 
-/* --- The operation --- */
+/* --- Executing a request to create tasks --- */
 
 /* Pass 2: queue a new task if pass 1 did not. Appends the task, new or not, to the result. */
 static enum status begin(const struct creation *creation, struct slice id)

@@ -111,7 +111,7 @@ static enum status free_held(struct execution *execution, uint64_t epoch, bool c
                                                     : status;
 }
 
-/* --- The operations --- */
+/* --- Registering instances and ending their leases --- */
 
 /* Check the ETag conditions. An instance counts as existing while it is alive, with its epoch as
  * its revision. Returns false with an error in *@status or a rejection in @result. */

@@ -218,7 +218,7 @@ static enum status take(struct poll *poll)
                                : status;
 }
 
-/* --- The operation --- */
+/* --- Executing a worker's poll --- */
 
 /* Read the polling instance. Returns false on an error in *@status, or with a rejection in
  * @result if the instance is not registered or another process has registered under its name. */
