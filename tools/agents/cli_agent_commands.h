@@ -1,4 +1,4 @@
-/* The commands on agents. */
+/* CLI command tables for agents, their bulk actions, and task steps. */
 #ifndef HOLDFAST_TOOLS_CLI_AGENT_COMMANDS_H
 #define HOLDFAST_TOOLS_CLI_AGENT_COMMANDS_H
 
