@@ -10,7 +10,7 @@
 
 struct service_files {
     const char *settings;
-    const char *environment; /* In the format of systemd's EnvironmentFile. */
+    const char *environment; /* Variables in the format of systemd's EnvironmentFile. */
 };
 
 /* The paths that the Debian package uses. */
