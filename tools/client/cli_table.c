@@ -10,8 +10,8 @@
 #include "tools/client/cli_text.h"
 
 #define GAP 2
-/* If the other columns leave less than this width for the first one, each row spans several
- * lines. */
+/* Shrink the first column only if at least this width is left for it. Otherwise a row that does
+ * not fit is wrapped. */
 #define MIN_FIRST   8
 #define MIN_TEXT    10 /* Width reserved for a final free-text column. */
 #define INDENTATION 4  /* Indentation of a row's continuation lines. */
