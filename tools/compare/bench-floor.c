@@ -31,10 +31,10 @@
 #define ANSWER_HEAD      "HTTP/1.1 200 OK\r\nContent-Length: %3zu\r\n\r\n"
 
 enum kind {
-    FORWARD,  /* To the leader: head.number client writes follow. */
-    ENTRY,    /* To a follower: the entry with index head.number follows. */
-    STORED,   /* To the leader: the entry with index head.number is on disk. */
-    COMMITTED /* To a follower: acknowledge the oldest head.number writes. */
+    FORWARD,  /* Message to the leader: head.number client writes follow. */
+    ENTRY,    /* Message to a follower: the entry with index head.number follows. */
+    STORED,   /* Message to the leader: the entry with index head.number is on disk. */
+    COMMITTED /* Message to a follower: acknowledge the oldest head.number writes. */
 };
 
 struct head {
@@ -66,7 +66,7 @@ static void require(bool is_true, const char *what)
     }
 }
 
-/* --- The log --- */
+/* --- Opening and writing the log file --- */
 
 static void store(struct slice bytes)
 {
