@@ -13,7 +13,7 @@ write_beside() {
 nodes_kib() { for node in 1 2 3; do anonymous_kib "${pids[$node]}"; done | sort -n | tail -n 1; }
 
 # measure_command NAME COMMAND...: run the command under write load, and print a table row with its duration, the peak
-# memory, and the writers' p99. The first call only sleeps, to give the baseline.
+# memory, and the writers' p99.
 measure_command() {
     local begin command writer took now own=0 nodes=0
     : >"$work/p99"
@@ -71,7 +71,7 @@ run_export() {
     # A node keeps its log in memory. Fill the log several times, so that memory use is that of a long-running node.
     load_holdfast put 32 40 --rate 2000 --value-size 4K --keys 10000 >/dev/null
     write_p99 10 >/dev/null
-    measure_command 'nothing else' sleep $((6 * seconds))
+    measure_command 'nothing else' sleep $((6 * seconds)) # The baseline: the write load alone.
     measure_command export "${holdfast[@]}" namespace export big "$file"
 
     revision=$(curl -sfi -m 5 "http://127.0.0.1:${api[1]}/v1/namespaces/big" | sed -n 's/^Holdfast-Revision: \([0-9]*\).*/\1/p')
