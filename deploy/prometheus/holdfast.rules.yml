@@ -1,11 +1,6 @@
 # Alerts for Holdfast.
 #
-# In prometheus.yml, with the --metrics-address or API address of each node:
-#
-#   rule_files: [holdfast.rules.yml]
-#   scrape_configs:
-#     - job_name: holdfast
-#       static_configs: [{targets: ['10.0.0.1:7080', '10.0.0.2:7080', '10.0.0.3:7080']}]
+# docs/monitoring.md shows the lines for prometheus.yml.
 #
 # The job name must contain "holdfast" so that an alert can detect that all nodes are absent. Clusters are distinguished
 # by job and, in Kubernetes, by namespace. Severity "page" needs immediate attention; "ticket" can wait until morning.
