@@ -17,8 +17,7 @@ function textOf({ body }) {
   return text && text.length <= 8000 ? text : refuse(400, 'A message needs 1 to 8000 characters.')
 }
 
-// Cancel the chat's answer tasks, and wait until they end. A cancelled task still appends its partial answer, which
-// must come before the next question.
+// Cancel the chat's answers, and wait until they end, so that their partial text is stored before the next question.
 async function stop(chat) {
   for await (const task of hf.tasks.list({ session_id: chat.id })) {
     if (task.lane !== chat.id || !['queued', 'running'].includes(task.status)) continue

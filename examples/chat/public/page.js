@@ -90,8 +90,7 @@ function Chat({ id, title, events, drafts, tasks, connected, error }) {
           <button onClick=${act('decide', { approval, approved: false })}>Decline</button>`
       }
     </article>`
-  // Memoized, so that updates of a draft do not render all messages again.
-  const messages = useMemo(() => html`<div>${events.map(message)}</div>`, [events, tasks])
+  const messages = useMemo(() => html`<div>${events.map(message)}</div>`, [events, tasks]) // Drafts skip this render.
   const usual = task?.status === 'queued' ? 'Waiting for a worker…' : 'Thinking…'
   const progress = task?.error?.type === 'outage' ? 'The model is unavailable. Waiting for it to return…' : usual
   const empty = id
