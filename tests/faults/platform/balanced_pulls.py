@@ -124,9 +124,11 @@ async def pull_through(run, options, name):
     require("before1" in await (await pulls.restore(image, "snapshot")).keys(), "a write is lost")
 
     writer.cancel()
-    await pulls.write("in-backup")
     for node in pulls.nodes:
         await pulls.restart(node, "--archive=local", "--transfer-rate=64M")
+        # The node's journal is empty now. It offers a backup only after it has compared that
+        # backup with its journal, so the journal needs an entry first.
+        await pulls.write("in-backup")
         await pulls.client.get("items/in-backup", node=node)
         await pulls.back_up(node)
     await pulls.write("after-backup")
