@@ -16,7 +16,8 @@ const model = await startModel()
 const PORT = await takePort()
 let ann
 
-after(() => Promise.all([browser.close(), example.stop()]))
+// The example has not started if a name pattern selects only the first tests.
+after(() => Promise.all([browser.close(), example.process && example.stop()]))
 
 async function signIn(name) {
   const page = await browser.newPage()
