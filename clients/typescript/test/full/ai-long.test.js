@@ -20,8 +20,10 @@ const ONCE = { skip: process.env.AI_SDK && 'it does not depend on the version of
 
 const sizeOf = (part) => Buffer.byteLength(JSON.stringify(part)) + 1
 const transient = (data) => ({ type: 'data-code', data, transient: true })
-/** Numbered pieces of 4 KiB. A pause after each keeps the worker from merging them all. */
-const piecesOf = (size_kib) => Array.from({ length: size_kib / 4 }, (_, i) => `é😀 ${i} `.padEnd(4 * KIB - 3, '.'))
+/** A piece of 4 KiB. It has its number at both ends, because further drafts omit what repeats the last chunk's ends. */
+const pieceOf = (i) => `é😀 ${i} `.padEnd(4 * KIB - 7, '.') + `${i}`.padStart(4)
+const piecesOf = (size_kib) => Array.from({ length: size_kib / 4 }, (_, i) => pieceOf(i))
+/** Keeps the worker from merging all pieces. */
 const pause = () => sleep(5)
 
 /** The answer has these chunks and a text, and ends only when the returned gate opens. */
