@@ -5,7 +5,9 @@ import { test } from 'node:test'
 
 import { Fenced } from 'holdfast-client'
 
-import { Fake, problem } from './lib/fake.js'
+import { LongDraft } from '../dist/esm/chat/long-draft.js'
+import { Merger } from '../dist/esm/chat/merger.js'
+import { Fake, problem, watch } from './lib/fake.js'
 
 const BATCH = /^POST drafts$/
 const OK = { status: 200, parts: 1 }
@@ -222,4 +224,32 @@ test('overloaded drafts are retried until the deadline, and again with their nex
   assert.equal(fake.errors.length, 2)
   add('b')
   assert.deepEqual(contents(await fake.take(BATCH))[1], ['s1', 0, 'a', 'b'])
+})
+
+test('the window in which deltas are merged grows with the answer, up to 2 s', async (t) => {
+  const fake = new Fake(t)
+  const windows_ms = { 0: 50, 3898: 1999, 3900: 2000, 3902: 2000 }
+  for (const [n_chunks, window_ms] of Object.entries(windows_ms)) {
+    const added = []
+    const draft = { parts: Array(Number(n_chunks)), add: (chunk) => added.push(chunk) }
+    const merger = new Merger(draft, { keyOf: () => 'text', merge: (first, second) => first + second })
+    merger.add('a')
+    await fake.tick(window_ms - 1)
+    merger.add('b')
+    assert.deepEqual(added, [])
+    await fake.tick(1)
+    assert.deepEqual(added, ['ab'])
+  }
+})
+
+test('an answer waits 2 s for a node to take its last chunks, and 100 ms more for the followers', async (t) => {
+  const fake = new Fake(t)
+  const draft = new LongDraft({ draft: () => fake.hf.sessions.draft('s') })
+  draft.add('a')
+  const delivery = watch(draft.deliver())
+  await fake.take(/drafts/)
+  await fake.tick(2099)
+  assert.equal(delivery.isOver, false)
+  await fake.tick(1)
+  assert.deepEqual(delivery, { isOver: true, value: undefined })
 })
