@@ -169,7 +169,7 @@ static enum status read_more(struct reading *reading, struct error *error)
     reading->skipped_bytes = offset % OBJECT_BLOCK_BYTES;
     status = object_read_block(&object, offset / OBJECT_BLOCK_BYTES, error);
     return status == STATUS_NOT_FOUND
-               ? error_prefix(error, "a segment of the full backup is missing")
+               ? error_prefix(error, "could not read a segment of the full backup")
                : status;
 }
 

@@ -364,7 +364,7 @@ enum status full_read_from(struct repository *repository, const char *directory,
         reading.sha256 = manifest->segments[i].sha256;
         status = object_read(&reading, error);
         if (status == STATUS_NOT_FOUND) {
-            status = error_prefix(error, "a segment of the full backup is missing");
+            status = error_prefix(error, "could not read a segment of the full backup");
         }
     }
     return status;

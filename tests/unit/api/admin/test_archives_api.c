@@ -287,7 +287,8 @@ static void content_that_is_not_there_is_told(void **state)
 
     remove_segments();
     api_refuses(f, "GET", path, "", NULL, "not-found", NULL);
-    assert_non_null(strstr(reply_body(f->last), "a segment of the full backup is missing"));
+    assert_non_null(strstr(reply_body(f->last), "could not read a segment of the full backup"));
+    assert_non_null(strstr(reply_body(f->last), "No such file"));
     api_refuses(f, "GET", PATH "/0-1-2/content", "", NULL, "not-found", NULL);
     api_refuses(f, "GET", PATH "/0-1-2/content?x=1", "", NULL, "invalid-field", "x");
     free(path);

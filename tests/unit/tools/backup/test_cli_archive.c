@@ -628,6 +628,11 @@ static void a_copy_says_what_it_could_not_check(void **state)
                      CLI_FAILURE);
     assert_int_equal(run(f, "copy", f->archive->url, second, NULL), CLI_OK);
     assert_non_null(strstr(output(f), "1 encrypted objects were not checked"));
+
+    /* Without the key, the failure must not suggest that the backup is incomplete. */
+    assert_int_not_equal(run(f, "verify", f->archive->url, NULL), CLI_OK);
+    assert_non_null(strstr(f->cli.error.text, "pass the key file"));
+    assert_null(strstr(f->cli.error.text, "is missing"));
 }
 
 static void an_export_is_not_taken_for_a_damaged_snapshot(void **state)
