@@ -90,7 +90,8 @@ function Chat({ id, title, events, drafts, tasks, connected, error }) {
           <button onClick=${act('decide', { approval, approved: false })}>Decline</button>`
       }
     </article>`
-  const messages = useMemo(() => html`<div>${events.map(message)}</div>`, [events, tasks]) // Drafts skip this render.
+  // A streamed token changes only the drafts, so the stored messages are not rendered again.
+  const messages = useMemo(() => html`<div>${events.map(message)}</div>`, [events, tasks])
   const usual = task?.status === 'queued' ? 'Waiting for a worker…' : 'Thinking…'
   const progress = task?.error?.type === 'outage' ? 'The model is unavailable. Waiting for it to return…' : usual
   const empty = id

@@ -16,8 +16,7 @@ const model = await startModel()
 const PORT = await takePort()
 let ann
 
-// The example has not started if a name pattern selects only the first tests.
-after(() => Promise.all([browser.close(), example.process && example.stop()]))
+after(() => Promise.all([browser.close(), example.stop()]))
 
 async function signIn(name) {
   const page = await browser.newPage()

@@ -70,8 +70,9 @@ export class Example {
     })
   }
 
-  /** As Ctrl-C does. Returns the exit status. */
+  /** Stops it as Ctrl-C does. Returns the exit status, or undefined if the example was never started. */
   async stop() {
+    if (!this.process) return undefined
     this.process.kill('SIGINT')
     return (await this.process.ended)[0]
   }
