@@ -182,6 +182,7 @@ def pull(output: Output) -> Rows:
     yield "`snapshot save --max-age 36h`", *copy("backup", ours)
     yield "`snapshot save`", *copy("snapshot", ours)
     yield "while that file is written", "", *latency("snapshot, writing", ours)
+    yield "PostgreSQL, no pull", "", *latency("no pull", theirs)
     yield f"`pg_basebackup` of {output.cell('state', theirs, 1)} GB", *copy("backup", theirs)
 
 
