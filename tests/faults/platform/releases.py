@@ -10,7 +10,7 @@ from harness import SOURCE, Skipped, require
 
 EXIT_NO_HISTORY = 3  # Of tests/released/build.
 COMMITS = re.findall(
-    r"(?m)^\| \d+ \| `([0-9a-f]{40})` \|", (SOURCE / "docs/compatibility.md").read_text()
+    r"(?m)^\| [\d.]+ \| `([0-9a-f]{40})` \|", (SOURCE / "docs/compatibility.md").read_text()
 )
 
 

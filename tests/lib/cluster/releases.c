@@ -22,7 +22,8 @@ unsigned releases_load(struct release releases[RELEASES_MAX])
     while (count < RELEASES_MAX && fgets(line, sizeof line, page) != NULL) {
         struct release *release = &releases[count];
 
-        count += sscanf(line, "| %u | `%40[0-9a-f]` |", &release->format, release->commit) == 2;
+        release->format = count + 1;
+        count += sscanf(line, "| %*[0-9.] | `%40[0-9a-f]` |", release->commit) == 1;
     }
     (void)fclose(page); /* Only read. */
     if (count == 0) {
