@@ -1,0 +1,166 @@
+"""The requests that fill a fixture, and the reads whose responses it records."""
+
+from fixtures import create_once
+from harness import eventually
+
+HOUR_MS = 3_600_000
+LONG_MS = 10**9
+LEASE_MS = 300_000
+# The feature levels that introduced what the sample uses.
+TASKS, AGENT_SETTINGS, STEPS, CHILDREN = 2, 3, 4, 5
+
+
+class Writer:
+    """Sends requests that must succeed. They have an idempotency key only if they name one."""
+
+    def __init__(self, client):
+        self.client = client
+
+    async def __call__(self, method, path, body=None, headers=None):
+        headers = {"Idempotency-Key": None, **(headers or {})}
+        response = await self.client.request(method, path, body, headers, expect=range(200, 300))
+        return response.json if response.body else None
+
+
+class Worker:
+    """An instance that has taken all due tasks of an agent. `held` has their epochs."""
+
+    @classmethod
+    async def start(cls, write, agent, ttl_ms=LEASE_MS):
+        self, path = cls(), f"agents/{agent}/instances/one"
+        epoch = (await write("PUT", path, {"ttl_ms": ttl_ms}))["epoch"]
+        given = await write("POST", f"{path}/poll", {"epoch": epoch, "holding": {}, "take": 32})
+        self.write = write
+        self.held = {task["id"]: task["epoch"] for task in given["tasks"]}
+        return self
+
+    async def post(self, task, action, **fields):
+        await self.write("POST", f"tasks/{task}/{action}", {"epoch": self.held[task], **fields})
+
+
+async def write_items(write, level):
+    for i in range(6):
+        ttl = f"?ttl_ms={LONG_MS}" if i % 2 else ""
+        await write("PUT", f"items/note/{i}{ttl}", {"i": i, "text": "é" * i})
+    # Level 1 normalizes the digits in a merge, and later levels keep them.
+    await write("PUT", "items/number", b'{"a":1.50,"b":1e2}')
+    merge = {"Content-Type": "application/merge-patch+json"}
+    await write("PATCH", "items/number", b'{"c":2.50}', merge)
+    await write("PUT", "items/keyed", 1, {"Idempotency-Key": "cd" * 32})
+    if level >= TASKS:
+        await write("POST", "items/count?add=41")
+
+
+async def write_sessions(write):
+    """From level 3, ids that are UUIDs are packed, and long events are compressed."""
+    for i in range(4):
+        events = [
+            {
+                "id": f"01900000-0000-7000-8000-{k:012}" if i % 2 else f"e{k}",
+                "type": "message",
+                "data": {"k": k, "text": "word " * 120 if k == 2 else ""},
+            }
+            for k in range(4)
+        ]
+        session = {"agent_id": "a", "user_id": f"u{i % 3}", "state": {"n": i}}
+        await write("POST", f"sessions/s{i}/events", {"create": session, "events": events})
+    for i in range(3):
+        await write("POST", "sessions/s3/events", {"events": [{"type": "message", "data": i}]})
+    await write("DELETE", "sessions/s1")
+    await create_once(write.client)
+
+
+async def create(write, agent, *tasks):
+    await write("POST", "tasks", {"tasks": [{"agent_id": agent, **task} for task in tasks]})
+
+
+async def write_tasks(write, level):
+    """Leave a task in each state."""
+    names = ("running", "won", "failed", "asleep", "parent")
+    await create(
+        write,
+        "w",
+        {"id": "sum", "delay_ms": LONG_MS},
+        {"id": "part", "blocks": "sum"},
+        {"id": "part2", "blocks": "sum", "retention_ms": 0},
+        *({"id": name, "type": "t", "payload": {"name": name}} for name in names),
+        {"id": "again", "backoff_ms": 2 * HOUR_MS},
+        {"id": "brief", "session_id": "s3", "retention_ms": 0},
+        {"id": "lane1", "lane": "l"},
+        {"id": "lane2", "lane": "l"},
+        {"id": "begun", "lane": "m"},
+    )
+    worker = await Worker.start(write, "w")
+    await worker.post("running", "progress", progress={"at": 3})
+    await worker.post("won", "complete", result=[1])
+    await worker.post("brief", "complete")
+    await worker.post("part2", "complete")
+    await worker.post("again", "fail", error={"type": "E", "message": "later"})
+    for name in ("failed", "part", "lane1"):
+        await worker.post(name, "fail", retry=False, error={"type": "E", "message": "no"})
+    for name in ("part", "lane1"):
+        await write("POST", f"tasks/{name}/retry")
+    await worker.post("begun", "release", delay_ms=LONG_MS)
+    replaces = {"when_busy": "replace"}
+    await create(write, "w", {"id": "after", "lane": "m", "delay_ms": LONG_MS, **replaces})
+    await create(write, "idle", {"id": "old", "lane": "n", "user_id": "u0", "payload": 1})
+    new = {"id": "new", "lane": "n", "user_id": "u1", "payload": 2, "max_attempts": 9}
+    await create(write, "idle", {**new, **replaces})
+    if level >= STEPS:
+        await worker.post("running", "steps", name="search", value={"hits": ["é"]})
+        await worker.post("asleep", "suspend", name="approval", timeout_ms=10**8)
+    if level >= CHILDREN:
+        await create(write, "idle", {"id": "child", "parent": "parent"})
+        await worker.post("parent", "suspend", name="all", timeout_ms=10**8, children=True)
+    await write("PUT", "agents/idle", {"pause_ms": HOUR_MS})
+    await write("PUT", "agents/idle", {"max_running": 3})
+
+
+async def lose_worker(write):
+    """The leader ends the lease of a worker that holds a task."""
+
+    async def is_queued_again():
+        return (await write("GET", "tasks/orphan"))["status"] == "queued"
+
+    await create(write, "lost", {"id": "orphan", "backoff_ms": HOUR_MS})
+    await Worker.start(write, "lost", ttl_ms=2000)
+    await eventually(is_queued_again, "the lost worker's lease has ended")
+
+
+async def write_schedules(write):
+    leap = {"cron": "0 9 29 2 *", "time_zone": "Europe/Berlin", "task": {"agent_id": "idle"}}
+    await write("PUT", "schedules/leap", {**leap, "paused": True})
+    await write("PUT", "schedules/leap", leap)
+    # Only releases up to 0.8.0 accept a number without a unit.
+    unitless = {"cron": "@every 100h30", "task": {"agent_id": "idle"}}
+    await write.client.put("schedules/unitless", unitless, expect=(201, 400))
+
+
+async def fill(client, level):
+    """Write what a cluster at this feature level can store."""
+    write = Writer(client)
+    await write("PUT", "/v1/namespaces/shop", {"metadata": {"plan": "small"}})
+    await write_items(write, level)
+    await write_sessions(write)
+    if level >= TASKS:
+        await write("PATCH", "/v1/namespaces/shop", {"quotas": {"max_tasks": 10}})
+        await write("PUT", "/v1/tokens/web", {"rights": ["read:default"], "sha256": ["ab" * 32]})
+        await write("DELETE", "users/u2")
+        await write_tasks(write, level)
+        await write_schedules(write)
+        await lose_worker(write)
+
+
+async def read(client, level):
+    """The responses to reads of the whole sample, by path."""
+    paths = ["/v1/namespaces", "items?values", "sessions", "sessions?user_id=u0"]
+    paths += ["sessions?sort=updated"]
+    if level >= TASKS:
+        paths += ["/v1/tokens", "tasks?values", "tasks?status=queued", "schedules"]
+    if level >= STEPS:
+        paths += ["tasks/running/steps?values", "tasks/asleep/steps?values"]
+    if level >= CHILDREN:
+        paths += ["tasks?parent=parent"]
+    for session in (await client.get("sessions")).json["items"]:
+        paths += [f"sessions/{session['id']}", f"sessions/{session['id']}/events"]
+    return {path: (await client.get(path)).json for path in paths}
