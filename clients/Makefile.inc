@@ -138,6 +138,7 @@ clients_tests = \
 	tests/released/test_clients_full \
 	tests/released/test_helpers \
 	tests/released/test_programs \
+	tests/released/test_stored_data \
 	tests/released/test_unfinished_tasks
 
 # Of the suite "deploy". These read pages, and CI omits them. A pass of "clients" outlasts a change to a page, so they cannot be there.

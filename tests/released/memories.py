@@ -5,7 +5,7 @@ import sys
 from holdfast_client import Holdfast, encode_vector
 from holdfast_client.langgraph import HoldfastStore
 
-phase, prefix = sys.argv[1:]
+phase, prefix = sys.argv[1:3]
 VECTORS = {"north": [0, 0.5], "slope": [0.4, 0.3], "south": [0, -2]}
 
 

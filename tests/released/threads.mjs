@@ -1,4 +1,4 @@
-// usage: node threads.mjs begin|finish PREFIX FORMAT
+// usage: node threads.mjs begin|finish PREFIX RELEASE
 // Leaves AG-UI threads answered, interrupted and half done, or continues them. Prints the name of each tool that it executes.
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
@@ -11,7 +11,7 @@ import { Holdfast } from 'holdfast-client'
 import { expressAguiHandler, runWith } from 'holdfast-client/ag-ui'
 import { NEVER, concat, from } from 'rxjs'
 
-const [phase, agent_id, format] = process.argv.slice(2)
+const [phase, agent_id, release] = process.argv.slice(2)
 const hf = new Holdfast()
 
 const textsOf = (messages) => messages.map(({ content, toolCalls }) => toolCalls?.[0]?.function.name ?? content)
@@ -93,7 +93,7 @@ if (phase === 'begin') {
   await ask(answered, 'A')
   await ask(interrupted, 'please pay')
   await askUntilStored(half, 'please look', 'look is done')
-  if (format >= 7) {
+  if (release >= 7) {
     const events = await askUntilStored(await open('edited'), 'please edit', 'edit-2 is done')
     assert.equal(events.filter(({ type }) => type === 'state').length, 1, 'the first state was not replaced')
   }
@@ -107,7 +107,7 @@ if (phase === 'begin') {
   await interrupted.runAgent({ resume: [{ interruptId: 'approval', status: 'resolved', payload: true }] })
   assert.deepEqual(textsOf(interrupted.messages), ['please pay', 'pay', 'pay is done', 'paid'])
   assert.deepEqual(textsOf(half.messages), ['please look', 'look', 'look is done', 'look is done!'])
-  if (format >= 7) {
+  if (release >= 7) {
     const { messages, state } = await open('edited')
     const texts = ['please edit', 'edit-1', 'edit-1 is done', 'edit-2', 'edit-2 is done', 'edit-2 is done!']
     assert.deepEqual([textsOf(messages), state], [texts, { version: 2, 'edit-2 is done': 5 }])

@@ -1,4 +1,4 @@
-// usage: node unfinished.mjs begin|finish PREFIX FORMAT
+// usage: node unfinished.mjs begin|finish PREFIX RELEASE
 // Leaves tasks suspended or half done, or finishes them. Prints the name of each body that it executes.
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -7,7 +7,7 @@ import { generateText, jsonSchema, simulateReadableStream, stepCountIs, streamTe
 import { Fail, Holdfast } from 'holdfast-client'
 import { durable } from 'holdfast-client/ai'
 
-const [phase, agent_id, format] = process.argv.slice(2)
+const [phase, agent_id, release] = process.argv.slice(2)
 const warnings = []
 const hf = new Holdfast({
   onError(error) {
@@ -93,7 +93,7 @@ const kinds = {
   generated: [async (task) => (await generateText(loop(task))).text, 'result-c0 result-c1'],
   streamed: [(task) => streamText(loop(task)).text, 'result-c0 result-c1'],
 }
-if (format >= 5) kinds.parent = [parent, 'a b c refused yes']
+if (release >= 5) kinds.parent = [parent, 'a b c refused yes']
 
 const worker = hf.worker(agent_id, (task) => kinds[task.payload][0](task), { concurrency: 5, grace_ms: 0 })
 const childWorker = hf.worker(`${agent_id}-children`, child)

@@ -1,6 +1,6 @@
 """As unfinished.mjs, without model calls.
 
-usage: python unfinished.py begin|finish PREFIX FORMAT
+usage: python unfinished.py begin|finish PREFIX RELEASE
 """
 
 import asyncio
@@ -10,8 +10,8 @@ import time
 
 from holdfast_client import Fail, Holdfast
 
-phase, agent_id, data_format = sys.argv[1:]
-has_children = int(data_format) >= 5
+phase, agent_id, release = sys.argv[1:]
+has_children = int(release) >= 5
 hf = Holdfast()
 stuck = threading.Event()
 

@@ -1,8 +1,6 @@
 """As unfinished.py, with Pydantic AI.
 
-usage: python unfinished_agents.py begin|finish PREFIX FORMAT
-
-PREFIX begins with "upgrade" if a release begins the tasks, and the current client finishes them.
+usage: python unfinished_agents.py begin|finish PREFIX RELEASE
 """
 
 import asyncio
@@ -28,8 +26,8 @@ from pydantic_ai.models.function import FunctionModel
 from holdfast_client import Holdfast
 from holdfast_client.pydantic_ai import HoldfastDurability, durable
 
-phase, agent_id, data_format = sys.argv[1:]
-has_outputs = int(data_format) >= 6
+phase, agent_id, release = sys.argv[1:]
+has_outputs = int(release) >= 6
 hf = Holdfast()
 stuck = threading.Event()
 
@@ -160,11 +158,9 @@ async def edit(task):
 
 
 def result_of_edit():
-    """Release 0.6.0 neither writes nor reads a record's members `notes` and `again`."""
+    """The records of 0.6.0 lack the members `notes` and `again`."""
     patch = {"at": "2030-01-02T12:00:00+01:00"}
-    if int(data_format) != 6:
-        return [patch, ["validated"]]
-    return [patch if agent_id.startswith("upgrade") else patch | {"name": None}, []]
+    return [patch, [] if int(release) == 6 else ["validated"]]
 
 
 async def handler(task):
