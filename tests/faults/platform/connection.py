@@ -38,11 +38,15 @@ class Frame:
     data: object
 
 
+def encode_body(body):
+    """A body that is not bytes is encoded as JSON."""
+    return body if isinstance(body, bytes) else json.dumps(body, separators=(",", ":")).encode()
+
+
 def encode_request(method, target, headers, body=None):
-    """The bytes of a request. A body that is not bytes is encoded as JSON."""
+    """The bytes of a request."""
     if body is not None:
-        if not isinstance(body, bytes):
-            body = json.dumps(body, separators=(",", ":")).encode()
+        body = encode_body(body)
         headers = {"Content-Type": "application/json", "Content-Length": len(body), **headers}
     fields = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
     return f"{method} {target} HTTP/1.1\r\nHost: 127.0.0.1\r\n{fields}\r\n".encode() + (body or b"")

@@ -7,7 +7,7 @@ HOUR_MS = 3_600_000
 LONG_MS = 10**9
 LEASE_MS = 300_000
 # The feature levels that introduced what the sample uses.
-TASKS, AGENT_SETTINGS, STEPS, CHILDREN = 2, 3, 4, 5
+TASKS, STEPS, CHILDREN = 2, 4, 5
 
 
 class Writer:
@@ -74,9 +74,29 @@ async def create(write, agent, *tasks):
     await write("POST", "tasks", {"tasks": [{"agent_id": agent, **task} for task in tasks]})
 
 
+async def write_steps(write, worker):
+    """One signal arrives during its wait, one before it, and one not at all."""
+    for task in ("running", "asleep", "woken", "early"):
+        await worker.post(task, "steps", name="search", value={"hits": ["é"]})
+    await worker.post("woken", "steps", name="call", error={"type": "E", "message": "no"})
+    for task in ("asleep", "woken"):
+        await worker.post(task, "suspend", name="approval", timeout_ms=LONG_MS)
+    for task in ("woken", "early"):
+        await write("POST", f"tasks/{task}/signal", {"name": "approval", "value": [0.5, None]})
+
+
+async def write_family(write, worker):
+    """The parent waits for one child, which has a child itself. Another child has succeeded."""
+    await create(write, "idle", {"id": "child", "parent": "parent"})
+    await create(write, "idle", {"id": "grandchild", "parent": "child"})
+    await create(write, "idle", {"id": "sibling", "parent": "parent", "retention_ms": 0})
+    await write("POST", "tasks/sibling/complete", {"epoch": 0, "result": "done"})
+    await worker.post("parent", "suspend", name="all", timeout_ms=LONG_MS, children=True)
+
+
 async def write_tasks(write, level):
     """Leave a task in each state."""
-    names = ("running", "won", "failed", "asleep", "parent")
+    names = ("running", "won", "failed", "asleep", "woken", "early", "parent")
     await create(
         write,
         "w",
@@ -107,11 +127,9 @@ async def write_tasks(write, level):
     new = {"id": "new", "lane": "n", "user_id": "u1", "payload": 2, "max_attempts": 9}
     await create(write, "idle", {**new, **replaces})
     if level >= STEPS:
-        await worker.post("running", "steps", name="search", value={"hits": ["é"]})
-        await worker.post("asleep", "suspend", name="approval", timeout_ms=10**8)
+        await write_steps(write, worker)
     if level >= CHILDREN:
-        await create(write, "idle", {"id": "child", "parent": "parent"})
-        await worker.post("parent", "suspend", name="all", timeout_ms=10**8, children=True)
+        await write_family(write, worker)
     await write("PUT", "agents/idle", {"pause_ms": HOUR_MS})
     await write("PUT", "agents/idle", {"max_running": 3})
 
@@ -125,6 +143,13 @@ async def lose_worker(write):
     await create(write, "lost", {"id": "orphan", "backoff_ms": HOUR_MS})
     await Worker.start(write, "lost", ttl_ms=2000)
     await eventually(is_queued_again, "the lost worker's lease has ended")
+
+
+async def wait_for_maintenance(client):
+    async def is_removed():
+        return (await client.get("tasks/brief", expect=(200, 404, 410))).status != 200
+
+    await eventually(is_removed, "the task without retention is removed")
 
 
 async def write_schedules(write):
@@ -149,6 +174,7 @@ async def fill(client, level):
         await write_tasks(write, level)
         await write_schedules(write)
         await lose_worker(write)
+        await wait_for_maintenance(client)
 
 
 async def read(client, level):
@@ -158,7 +184,7 @@ async def read(client, level):
     if level >= TASKS:
         paths += ["/v1/tokens", "tasks?values", "tasks?status=queued", "schedules"]
     if level >= STEPS:
-        paths += ["tasks/running/steps?values", "tasks/asleep/steps?values"]
+        paths += [f"tasks/{task}/steps?values" for task in ("running", "asleep", "woken", "early")]
     if level >= CHILDREN:
         paths += ["tasks?parent=parent"]
     for session in (await client.get("sessions")).json["items"]:
