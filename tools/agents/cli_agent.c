@@ -142,13 +142,11 @@ static enum cli_exit run_get(struct cli *cli)
         return code;
     }
     code = fetch(cli, "/summary", &summary);
-    if (code == CLI_OK) {
-        (void)json_object_set_new(agent, "summary", summary); /* Cannot fail: both are objects. */
-        /* Older nodes have no summary route, so on 404 the agent is shown without a summary. */
-    } else if (code != CLI_NOT_FOUND) {
+    if (code != CLI_OK) {
         json_decref(agent);
         return code;
     }
+    (void)json_object_set_new(agent, "summary", summary); /* Cannot fail: both are objects. */
     agents = json_pack("[o]", agent);
     if (cli->options->as_json) {
         cli_print_json(cli, agent);

@@ -1,5 +1,5 @@
 /* Human-readable output for tasks: their rows, why they are waiting, and how their attempts
- * ended. Fields that an older node does not send are omitted. */
+ * ended. */
 #ifndef HOLDFAST_TOOLS_CLI_TASK_OUTPUT_H
 #define HOLDFAST_TOOLS_CLI_TASK_OUTPUT_H
 

@@ -292,8 +292,8 @@ static bool is_in_vain(const struct arrival *arrival, uint64_t failing_since_ms)
            (download->bytes > 0 && now - arrival->progress_ms > download->standstill_ms);
 }
 
-/* Whether to stop asking for a full backup after this failure. A node of 0.7.0 refuses the request
- * with 400. Otherwise the backup is gone, is damaged, or is on a node that is down. */
+/* Whether to stop asking for a full backup after this failure, because the backup is gone, is
+ * damaged, or is on a node that is down. */
 static bool leaves_backup(const struct arrival *arrival, enum status status, unsigned in_vain,
                           bool is_last)
 {
@@ -304,8 +304,7 @@ static bool leaves_backup(const struct arrival *arrival, enum status status, uns
         (download->take != NULL && download->bytes > 0)) {
         return false;
     }
-    return answer == 400 || answer == 404 || answer == 500 ||
-           (answer == 503 && in_vain > BACKUP_TRIES) ||
+    return answer == 404 || answer == 500 || (answer == 503 && in_vain > BACKUP_TRIES) ||
            (is_last && arrival->path == arrival->location);
 }
 

@@ -19,8 +19,8 @@ static void warn_of_missing(const json_t *answer)
 
         text_append_escaped(&text, slice_of(json_string_value(name), json_string_length(name)),
                             TEXT_LINE);
-        cli_warn("%.*s is not included: it did not respond, or runs an older version",
-                 (int)text.size, (const char *)text.data);
+        cli_warn("%.*s is not included: it did not respond", (int)text.size,
+                 (const char *)text.data);
         buffer_close(&text);
     }
 }

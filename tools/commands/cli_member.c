@@ -464,17 +464,13 @@ static enum cli_exit run_drain(struct cli *cli)
     bool drains = !cli_given(cli->options, CLI_UNDO);
     bool is_for_restart = cli_given(cli->options, CLI_FOR_RESTART);
     struct client_request request;
-    json_t *body;
 
     if (!drains && is_for_restart) {
         return cli_fail(cli, CLI_USAGE, "--for-restart and --undo cannot be used together");
     }
     request = member_request("PATCH", operand(cli, 0));
-    body = json_pack("{s:b}", "drained", (int)drains);
-    if (is_for_restart) { /* Earlier nodes do not know the field. */
-        (void)json_object_set_new(body, "for_restart", json_true());
-    }
-    cli_set_json(&request, body);
+    cli_set_json(&request, json_pack("{s:b, s:b}", "drained", (int)drains, "for_restart",
+                                     (int)is_for_restart));
     return change_and_tell(
         cli, &request, operand(cli, 0),
         is_for_restart ? "is drained and can be restarted"

@@ -294,12 +294,6 @@ class Holdfast:
         file = directory / "backup.image"
         save: Command = [self._build / "holdfast", "-e", self._node.address, "snapshot", "save"]
         backup = Pull([*save, "--max-age=36h", file])
-        if "--max-age" not in run([*save, "--help"]):
-            # Older builds lack --max-age, so download with curl, as the manual of 0.7.0 describes.
-            script = """id=$(curl -sSf "$0" | jq -r '.items | max_by(.revision).id') &&
-                curl -sSf -o "$1" "$0/$id/content" && "$2" snapshot verify "$1" && sync "$1" """
-            url = f"http://{self._node.address}/v1/archives"
-            backup = Pull(["sh", "-c", script, url, file, save[0]], is_written_first=True)
         return {"snapshot": Pull([*save, file], is_written_first=True), "backup": backup}
 
     def starts_after_kill(self, model: Model) -> Iterator[float]:
