@@ -18,7 +18,7 @@ struct event_compressor {
 };
 
 /* Replace the event data in @command with zstd frames, allocated in @arena. Returns true if any
- * was replaced: the command is then smaller, and needs FEATURE_LEVEL_COMPRESSED_EVENTS. */
+ * was replaced: the command is then smaller. */
 bool event_compressor_run(struct event_compressor *compressor, struct command *command,
                           struct arena *arena);
 

@@ -1,5 +1,4 @@
-/* Rejects precondition headers that a write would not check, instead of ignoring them.
- * Exception: below FEATURE_LEVEL_ALL_CONDITIONS, Session-Epoch is dropped from task operations. */
+/* Rejects precondition headers that a write would not check, instead of ignoring them. */
 #ifndef HOLDFAST_API_CONDITIONS_H
 #define HOLDFAST_API_CONDITIONS_H
 

@@ -1,6 +1,5 @@
 /* Renders tasks, agents and instances as JSON, including the fields that are computed at read time.
- * Fields that need a higher feature level than the cluster's are omitted. Their absence tells
- * clients that the cluster does not accept the corresponding requests yet. */
+ */
 #ifndef HOLDFAST_API_RENDER_WAITING_H
 #define HOLDFAST_API_RENDER_WAITING_H
 

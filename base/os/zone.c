@@ -169,7 +169,6 @@ static bool open_file(const char *directory, struct slice name, struct zone *zon
     }
     parsed.file = file;
     set_name(parsed.names.spelled, name);
-    set_name(parsed.names.file, name);
     *zone = parsed;
     return true;
 }
@@ -244,7 +243,7 @@ enum status zone_open(const char *directory, struct slice name, struct zone *zon
 {
     if ((name.size == 3 && begins_with(name, "UTC")) ||
         (name.size == 1 && begins_with(name, "Z"))) {
-        *zone = (struct zone){.names = {"UTC", "UTC"}, .has_rule = true};
+        *zone = (struct zone){.names = {"UTC"}, .has_rule = true};
         return STATUS_OK;
     }
     return open_file(directory, name, zone) || open_offset(name, zone) ||

@@ -17,9 +17,6 @@
 struct zone_names {
     /* The zone's name in the correct letter case, or an offset such as "+05:30". */
     char spelled[ZONE_NAME_BYTES + 1];
-    /* The name of the zone's file. For an alias without a file of its own, this is the zone that
-     * it links to. Empty for an offset. */
-    char file[ZONE_NAME_BYTES + 1];
 };
 
 struct zone {

@@ -116,7 +116,6 @@ static enum status parse_fields(struct cron_parser *parser, struct slice text)
     has_seconds = n == 7 || (n == 6 && !ends_with_year(given));
     memcpy(&words[has_seconds ? CRON_SECOND : CRON_MINUTE], given, n * sizeof *given);
     parser->numbering = numbering_of(words, n, n == (has_seconds ? 7 : 6));
-    parser->cron->is_extended |= n > 5;
     status = parse_words(parser, words);
     if (status != STATUS_OK && n > 5) {
         (void)error_prefix(parser->error, "with %zu fields, %s", n,
@@ -191,14 +190,12 @@ static enum status parse(struct cron_parser *parser, struct slice text)
                              "typographic dash or a non-breaking space",
                              i + 1);
         }
-        parser->cron->is_extended |= text.data[i] == '\n' || text.data[i] == '\r';
     }
     text = trim(text);
     if (unwrap(&text, "rate(")) {
-        parser->cron->is_extended = true;
         return cron_parse_interval(parser, text);
     }
-    parser->cron->is_extended |= unwrap(&text, "cron(");
+    (void)unwrap(&text, "cron("); /* The wrapper is optional. */
     if (text.size == 0 || text.data[0] != '@') {
         return parse_fields(parser, text);
     }

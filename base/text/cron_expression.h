@@ -36,9 +36,14 @@ struct cron {
     /* The day field is restricted. If has_weekdays is also set, either field may match. */
     bool has_days;
     bool has_weekdays;
-    bool is_hourly;   /* The hour field begins with "*", "?" or "/". */
-    bool is_extended; /* Uses syntax that requires FEATURE_LEVEL_EXTENDED_CRON. */
+    bool is_hourly; /* The hour field begins with "*", "?" or "/". */
+    /* The interval ends with a number that has no unit and is ignored, as in "1h30". Only stored
+     * and imported schedules may have this form; refuse a new one with CRON_UNIT_MISSING. */
+    bool lacks_unit;
 };
+
+#define CRON_UNIT_MISSING                                                                          \
+    "each number of an interval needs a unit (s, m, h, d or w), as in @every 1h30m"
 
 /* Parse @text into @cron. A hash of the schedule's @name determines the values of "H". Returns
  * STATUS_INVALID, with the reason in @error, if the expression is malformed. */

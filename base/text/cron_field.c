@@ -63,16 +63,6 @@ __attribute__((format(printf, 2, 3))) static enum status refuse(const struct ite
                      cause);
 }
 
-/* Consume @text if it comes next, and mark the expression as using extended syntax. */
-static bool take_extended(struct item *item, const char *text)
-{
-    if (!cron_take(&item->rest, text)) {
-        return false;
-    }
-    item->parser->cron->is_extended = true;
-    return true;
-}
-
 /* --- Values --- */
 
 /* Look up a month or weekday name, which may be abbreviated to three or more letters. */
@@ -98,7 +88,6 @@ static enum status take_name(struct item *item, unsigned *value)
     }
     if (find_name(item->field, word, value)) {
         item->rest = slice_from(item->rest, word.size);
-        item->parser->cron->is_extended |= word.size > 3;
         return STATUS_OK;
     }
     if (item->field->names != NULL) {
@@ -172,15 +161,15 @@ static enum status take_nth(struct item *item, unsigned weekday)
  * follows. */
 static enum status take_suffix(struct item *item, unsigned value)
 {
-    if (item->kind == CRON_DAY && take_extended(item, "W")) {
+    if (item->kind == CRON_DAY && cron_take(&item->rest, "W")) {
         item->parser->cron->workdays_near |= UINT32_C(1) << value;
         return STATUS_OK;
     }
-    if (item->kind == CRON_WEEKDAY && take_extended(item, "L")) {
+    if (item->kind == CRON_WEEKDAY && cron_take(&item->rest, "L")) {
         item->parser->cron->nth_weekdays |= CRON_NTH_BIT(value % 7, 0);
         return STATUS_OK;
     }
-    if (item->kind == CRON_WEEKDAY && take_extended(item, "#")) {
+    if (item->kind == CRON_WEEKDAY && cron_take(&item->rest, "#")) {
         return take_nth(item, value);
     }
     return STATUS_NOT_FOUND;
@@ -200,7 +189,6 @@ static enum status take_last(struct item *item, struct range *range)
         return refuse(item, "the range ends before it begins");
     }
     range->last += item->field->cycle;
-    item->parser->cron->is_extended = true;
     return STATUS_OK;
 }
 
@@ -321,18 +309,17 @@ static enum status take_item(struct item *item, uint64_t set[CRON_SET_WORDS])
     if (item->rest.size == 0) {
         return refuse(item, "a value is missing before or after a comma");
     }
-    if (item->kind == CRON_DAY && take_extended(item, "L")) {
+    if (item->kind == CRON_DAY && cron_take(&item->rest, "L")) {
         return take_end_of_month(item);
     }
     if (item->kind == CRON_WEEKDAY && cron_is_word(item->rest, "L")) {
         return refuse(item, "L needs a day before it, as in friL for the last Friday of the month");
     }
-    if (item->kind != CRON_YEAR && take_extended(item, "H")) {
+    if (item->kind != CRON_YEAR && cron_take(&item->rest, "H")) {
         enum status status = take_hashed(item, &range);
 
         return status == STATUS_OK ? add_range(item, range, set) : status;
     }
-    item->parser->cron->is_extended |= has_step(item);
     if (has_step(item) || cron_take(&item->rest, "*") || cron_take(&item->rest, "?")) {
         return add_range(item, range, set);
     }

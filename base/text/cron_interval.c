@@ -32,16 +32,15 @@ static uint64_t unit_ms(struct slice word)
     return 0;
 }
 
-static void skip_blanks(struct cron_parser *parser, struct slice *text)
+static void skip_blanks(struct slice *text)
 {
-    while (cron_take(text, " ") || cron_take(text, "\t")) {
-        parser->cron->is_extended = true;
+    while (text->size > 0 && (text->data[0] == ' ' || text->data[0] == '\t')) {
+        *text = slice_from(*text, 1);
     }
 }
 
 /* Parse an optional decimal fraction as @numerator / @denominator. */
-static void take_fraction(struct cron_parser *parser, struct slice *text, unsigned *numerator,
-                          uint64_t *denominator)
+static void take_fraction(struct slice *text, unsigned *numerator, uint64_t *denominator)
 {
     size_t size;
 
@@ -50,7 +49,6 @@ static void take_fraction(struct cron_parser *parser, struct slice *text, unsign
     if (!cron_take(text, ".")) {
         return;
     }
-    parser->cron->is_extended = true;
     size = text->size;
     (void)cron_take_digits(text, numerator); /* The digits are optional: "1." means 1. */
     for (; size > text->size; size--) {
@@ -58,15 +56,13 @@ static void take_fraction(struct cron_parser *parser, struct slice *text, unsign
     }
 }
 
-/* For compatibility, a trailing number without a unit is ignored: "1h30" means one hour. It is
- * an error if the number stands alone, or if the expression uses extended syntax. */
+/* Ignore a trailing number without a unit, so that a stored "1h30" still means one hour. */
 static enum status end_without_unit(struct cron_parser *parser, struct slice rest, unsigned number)
 {
-    if (rest.size > 0 || parser->cron->every_ms == 0 || parser->cron->is_extended) {
-        return error_set(parser->error, STATUS_INVALID,
-                         "each number of an interval needs a unit (s, m, h, d or w), as in "
-                         "@every 1h30m");
+    if (rest.size > 0 || parser->cron->every_ms == 0) {
+        return error_set(parser->error, STATUS_INVALID, CRON_UNIT_MISSING);
     }
+    parser->cron->lacks_unit = true;
     if (parser->warnings != NULL) {
         buffer_append_format(parser->warnings,
                              "the %u at the end of the interval has no unit, and is ignored\n",
@@ -88,8 +84,8 @@ static enum status take_part(struct cron_parser *parser, struct slice *text)
                          "an interval is a positive number with a unit, as in @every 90s, 1h30m or "
                          "1d");
     }
-    take_fraction(parser, text, &numerator, &denominator);
-    skip_blanks(parser, text);
+    take_fraction(text, &numerator, &denominator);
+    skip_blanks(text);
     unit = cron_take_letters(text);
     if (unit.size == 0) {
         return end_without_unit(parser, *text, number);
@@ -100,17 +96,26 @@ static enum status take_part(struct cron_parser *parser, struct slice *text)
                          "and years, use @monthly, @yearly or the five fields",
                          (int)unit.size, (const char *)unit.data);
     }
-    if (unit.size > 1 || strchr("smh", unit.data[0]) == NULL) {
-        parser->cron->is_extended = true;
-    }
     parser->cron->every_ms += number * unit_ms(unit) + numerator * unit_ms(unit) / denominator;
-    skip_blanks(parser, text);
+    skip_blanks(text);
     return STATUS_OK;
+}
+
+/* True if @text has only the characters of the intervals that were stored without a last unit. */
+static bool is_plain(struct slice text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        if (strchr("0123456789smh", text.data[i]) == NULL) {
+            return false;
+        }
+    }
+    return true;
 }
 
 enum status cron_parse_interval(struct cron_parser *parser, struct slice text)
 {
     const struct cron *cron = parser->cron;
+    const bool may_lack_unit = is_plain(text);
 
     do {
         enum status status = take_part(parser, &text);
@@ -119,6 +124,9 @@ enum status cron_parse_interval(struct cron_parser *parser, struct slice text)
             return status;
         }
     } while (text.size > 0 && cron->every_ms <= MAX_MS);
+    if (cron->lacks_unit && !may_lack_unit) {
+        return error_set(parser->error, STATUS_INVALID, CRON_UNIT_MISSING);
+    }
     if (cron->every_ms < SECOND_MS || cron->every_ms > MAX_MS) {
         return error_set(parser->error, STATUS_INVALID, "an interval must be from 1s to 366d");
     }

@@ -133,7 +133,6 @@ static bool propose_one(struct agreement *agreement)
     }
     if (agreement->options.begins_closed && !agreement->has_genesis) {
         flags |= ENTRY_FLAG_CLOSED;
-        level = level < FEATURE_LEVEL_TOKENS ? FEATURE_LEVEL_TOKENS : level;
     }
     proposer_make(proposer, level, (uint16_t)flags,
                   cluster_time_now(&agreement->time, agreement->now_ms),

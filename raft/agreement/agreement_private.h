@@ -79,6 +79,8 @@ struct agreement {
     uint64_t n_forwarded;
     uint64_t n_elections;
     uint64_t leader_term; /* Of the last leader seen. */
+    /* When to warn if that leader has not raised the cluster to the base level. */
+    uint64_t level_warning_ms;
 
     /* Executing. */
     uint64_t committed_term; /* Of the last entry that was passed on for execution. */

@@ -4,7 +4,6 @@
 
 #include "raft/agreement/agreement_private.h"
 #include "raft/repair/postponed.h"
-#include "storage/schema/feature.h"
 
 #define TURN_PERIOD_MS 500U /* The interval between requests for permission to restart. */
 
@@ -23,7 +22,6 @@ void agreement_open_condition(struct agreement *agreement)
         .seam = agreement->seam,
         .view = &agreement->view,
         .roster = &agreement->roster,
-        .feature_level = agreement->options.feature_level,
         .data = agreement,
         .send = agreement_send,
         .on_doubt = on_doubt,

@@ -158,7 +158,7 @@ bool changes_met(struct changes *changes, const struct frame_hello *hello, bool 
     if (!is_acceptable(changes, hello)) {
         return false;
     }
-    lost = membership_is_replacement(changes->dialled.kind)
+    lost = changes->dialled.kind == MEMBER_CHANGE_REPLACE
                ? membership_find_name(changes->options.table, changes->dialled.name)
                : NULL;
     /* A used invitation could push out a node that restarts. */
@@ -211,7 +211,7 @@ void changes_joined(struct changes *changes, enum member_reason why, const char 
     }
     if (changes_may_judge(changes) && !changes_is_proposing(changes)) {
         judgement.id = changes->offered_id;
-        if (membership_is_replacement(changes->dialled.kind)) { /* The lost one may be back. */
+        if (changes->dialled.kind == MEMBER_CHANGE_REPLACE) { /* The lost one may be back. */
             struct membership_view view;
 
             changes_look(changes, &view);

@@ -185,7 +185,7 @@ static enum status draw_cluster(struct bootstrap *bootstrap, struct error *error
 {
     struct identity next = {.stage = IDENTITY_PENDING, .n_members = bootstrap->list.n};
 
-    identity_draw_cluster(NULL, next.cluster_id);
+    identity_draw_cluster(next.cluster_id);
     memcpy(next.name, bootstrap->name, sizeof next.name);
     for (unsigned i = 0; i < bootstrap->list.n; i++) {
         next.members[i].id = identity_draw_id();

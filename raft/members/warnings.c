@@ -576,11 +576,6 @@ static void look_at_cluster_time(struct search *search)
             "the clocks are wrong, correct them. To recover what has expired early, see "
             "HoldfastClock in the runbooks",
             span, span_of(lead_ms * CLUSTER_TIME_SLEW, rest));
-    } else if (lead_ms < -NODE_CLOCK_OFFSET_WARNING_MS) {
-        add(search, WARNING_TIME_OFFSET, 0,
-            "cluster time is %s behind the clocks, until a leader of version 0.6.0 or later steps "
-            "it",
-            span);
     }
 }
 

@@ -40,7 +40,8 @@ struct node_request {
  * - STATUS_OK: executed; @result is set.
  * - STATUS_NO_LEADER, STATUS_BUSY, STATUS_CLOSED: definitely not executed.
  * - STATUS_NOT_FOUND: not executed, because this node is waiting for a state transfer.
- * - STATUS_UNSUPPORTED: not executed, because the cluster's feature level is below @feature_level.
+ * - STATUS_UNSUPPORTED: not executed, because the cluster's feature level is below @feature_level
+ *   or below FEATURE_LEVEL_BASE.
  * - STATUS_UNCERTAIN: the command may or may not have been executed. */
 struct submission {
     struct node_request base;
@@ -118,18 +119,14 @@ enum member_change_kind {
     MEMBER_CHANGE_DRAIN = 3,
     MEMBER_CHANGE_UNDRAIN = 4,
     MEMBER_CHANGE_TRANSFER = 5, /* Hand leadership to @name, or to the best voter if "". */
-    MEMBER_CHANGE_UPDATE = 6,   /* Change the member's addresses. Needs feature level 2. */
+    MEMBER_CHANGE_UPDATE = 6,   /* Change the member's addresses. */
     /* Like DRAIN, but only if the member may restart now. Otherwise the request completes at
-     * once with STATUS_TIMEOUT, and @text names the member to wait for. The leader needs feature
-     * level 2. */
+     * once with STATUS_TIMEOUT, and @text names the member to wait for. */
     MEMBER_CHANGE_RESTART = 7,
-    /* Like ADD, but replaces a lost member of the same name. The leader needs feature level 2. */
+    /* Like ADD, but replaces a lost member of the same name. */
     MEMBER_CHANGE_REPLACE = 8,
-    /* Obsolete variants of REPLACE, which release 0.5.0 sends for the member @from if its log or
-     * state is damaged. A leader of this version rejects both. */
-    MEMBER_CHANGE_REPAIR_LOG = 9,
-    MEMBER_CHANGE_REPAIR_STATE = 10,
-    /* Approve a large step of cluster time, if @from is today's date. Needs feature level 6. */
+    /* The numbers 9 and 10 are reserved. */
+    /* Approve a large step of cluster time, if @from is today's date. */
     MEMBER_CHANGE_ACCEPT_TIME = 11,
     MEMBER_CHANGE_KINDS
 };

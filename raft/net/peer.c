@@ -64,8 +64,7 @@ static bool is_control(enum frame_type type)
     return (type >= FRAME_FORWARD && type <= FRAME_CHANGE_ANSWER) ||
            (type >= FRAME_READ_ANSWER_TIMED && type <= FRAME_MESSAGE) ||
            type == FRAME_CHANGE_ASK_INVITED || type == FRAME_BACKLOG ||
-           type == FRAME_DUTIES_RETENTION || type == FRAME_CONDITION ||
-           type == FRAME_CONDITION_HISTORY ||
+           type == FRAME_DUTIES_RETENTION || type == FRAME_CONDITION_HISTORY ||
            (type >= FRAME_STATUS_STEPS && type <= FRAME_SURVEY_ANSWER);
 }
 

@@ -38,7 +38,7 @@ struct state_sender_options {
     /* Has this node executed @index? An image from before is not offered. */
     bool (*has_executed)(void *data, uint64_t index);
     /* An index that this node has executed, and after which the members hold their journals. No
-     * older image is offered. 0: receivers cannot catch up from journals at this feature level. */
+     * older image is offered. */
     uint64_t (*held_after)(void *data);
     bool (*is_urgent)(void *data); /* The rate is not to be kept for now. May be NULL. */
     struct feeds *(*feeds)(void *data); /* Returns NULL if this node has no archive. */

@@ -4,8 +4,7 @@
  *
  * Each member reports its highest index that is both committed and persisted. The others remember
  * that index (a "sighting") and send it back, so that the member can detect a loss of entries. From
- * feature level 5 on, a node exchanges no votes with a peer until that peer has sent its sighting,
- * unless the peer's version has no condition frames.
+ * feature level 5 on, a node exchanges no votes with a peer until that peer has sent its sighting.
  *
  * Runs on the consensus thread, or in the simulator. */
 #ifndef HOLDFAST_RAFT_CONDITION_H
@@ -46,8 +45,7 @@ struct condition_options {
     /* These three pointers are borrowed. */
     struct seam *seam;
     const struct seam_view *view;
-    struct roster *roster;  /* Receives each peer's doubt, damage and divergence flags. */
-    unsigned feature_level; /* The highest level that this build supports. */
+    struct roster *roster; /* Receives each peer's doubt, damage and divergence flags. */
     void *data;
     bool (*send)(void *data, uint64_t peer, const struct frame *frame); /* As in agreement.h. */
     void (*on_doubt)(void *data, const char *reason); /* See doubt_options.on_change. */
@@ -79,7 +77,7 @@ void condition_hear(struct condition_exchange *condition, uint64_t peer, const s
                     uint64_t now_ms);
 void condition_peer_down(struct condition_exchange *condition, uint64_t peer);
 
-/* Send this node's condition frame to all peers whose version supports it. */
+/* Send this node's condition frame to all connected peers. */
 void condition_tell(struct condition_exchange *condition, uint64_t now_ms);
 
 /* True if this node may take part in the election that @ballot describes. */

@@ -33,7 +33,7 @@ struct known_peer *known_peers_get(struct known_peers *peers, struct roster *ros
     for (unsigned i = 0; i < LIMIT_KNOWN_MEMBERS && place_of(peers, 0) == LIMIT_KNOWN_MEMBERS;
          i++) {
         if (roster_find(roster, peers->list[i].id) == NULL &&
-            (place == LIMIT_KNOWN_MEMBERS || peers->list[i].level == 0)) {
+            (place == LIMIT_KNOWN_MEMBERS || !peers->list[i].is_connected)) {
             place = i;
         }
     }
@@ -46,7 +46,7 @@ void known_peers_disconnect(struct known_peers *peers, uint64_t id)
     const unsigned place = place_of(peers, id);
 
     if (place < LIMIT_KNOWN_MEMBERS) {
-        peers->list[place].level = 0;
+        peers->list[place].is_connected = false;
         peers->list[place].was_told = false;
     }
 }

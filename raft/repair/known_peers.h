@@ -10,12 +10,10 @@
 struct known_peer {
     uint64_t id; /* 0 if the slot is unused. */
     uint64_t seen_index;
-    /* The peer has sent a condition frame, or its version has none. Required to exchange votes. */
-    bool is_cleared;
-    unsigned level; /* The feature level that the peer supports; 0 while disconnected. */
-    bool was_told;  /* This node has sent a condition frame on the current connection. */
+    bool is_connected; /* The peer has sent a frame on the current connection. */
+    bool was_told;     /* This node has sent a condition frame on the current connection. */
     /* The following fields come from the peer's frames since this process started. */
-    bool was_heard;
+    bool was_heard; /* The peer has sent a condition frame. Required to exchange votes. */
     uint64_t first_term;
     /* The highest log index that the peer saw this node reach in earlier runs. */
     uint64_t first_seen_index;
@@ -38,7 +36,7 @@ const struct known_peer *known_peers_find(const struct known_peers *peers, uint6
 /* Find or add the peer @id. If the table is full, a node that is not in @roster is evicted. */
 struct known_peer *known_peers_get(struct known_peers *peers, struct roster *roster, uint64_t id);
 
-/* Reset the per-connection fields of peer @id, which may reconnect with an older version. */
+/* Reset the per-connection fields of peer @id. */
 void known_peers_disconnect(struct known_peers *peers, uint64_t id);
 
 /* True if @peer is repairing its log or state, so that its reported log must not be relied on. A

@@ -1,6 +1,7 @@
 #include "raft/repair/plan.h"
 
 #include "base/core/mutation.h"
+#include "raft/model/identity.h"
 #include "storage/schema/feature.h"
 
 /* The judge functions return why the node cannot repair itself, or NULL if it can. */

@@ -16,6 +16,7 @@
 #include "storage/archive/archiver/archive.h"
 #include "storage/kv/scrub/scrub.h"
 #include "storage/machine/machine.h"
+#include "storage/schema/feature.h"
 #include "storage/snapshot/image_import.h"
 
 /* Everything that is read from the data directory. Too large for the stack. */

@@ -7,7 +7,6 @@
 #include "base/text/grammar.h"
 #include "storage/export/kinds.h"
 #include "storage/json/jsontext.h"
-#include "storage/schema/feature.h"
 #include "storage/schema/tasks/new_task.h"
 #include "storage/tasks/attempts.h"
 
@@ -321,9 +320,8 @@ static struct export_field field_at(const struct task_field *field, size_t offse
     return (struct export_field){
         .name = field->name,
         .form = forms[field->form],
-        /* Omit newer fields when unused, so that older releases can still import the file.  */
         .flags = ((field->flags & TASK_IS_REQUIRED) != 0 ? FIELD_IS_REQUIRED : 0) |
-                 (field->level > FEATURE_LEVEL_IMPORTS ? FIELD_IS_RARE : 0),
+                 ((field->flags & TASK_IS_RARE_IN_EXPORT) != 0 ? FIELD_IS_RARE : 0),
         .offset = offset,
         .least = field->least,
         .most = field->most,

@@ -4,7 +4,7 @@
 #include "storage/json/document.h"
 #include "storage/json/jsontext.h"
 #include "storage/nouns/idempotency.h"
-#include "storage/schema/feature.h"
+#include "storage/state/item_record.h"
 
 #define FIELD_BASE struct import_record
 
@@ -102,20 +102,6 @@ static bool parse_value(const struct export_object *object, struct slice *value,
            export_refuse(object, *name, "one of value, value_text and value_base64 is required");
 }
 
-/* True if @value counted as JSON at feature level 1. Such items must stay importable, although
- * they may contain NUL bytes: that level validated with jansson, which skips them. */
-static bool was_json_at_first(struct slice value)
-{
-    json_t *tree;
-
-    if (value.size == 0 || value.size > FEATURE_FIRST_ITEM_BYTES ||
-        document_parse(value, &tree, NULL) != STATUS_OK) {
-        return false;
-    }
-    json_decref(tree);
-    return true;
-}
-
 static bool finish_item(const struct export_object *object, struct import_record *record)
 {
     struct item_row *item = &record->item;
@@ -140,7 +126,7 @@ static bool finish_item(const struct export_object *object, struct import_record
     item->content =
         slice_equals_string(item->content_type, CONTENT_JSON_TYPE) ? CONTENT_JSON : CONTENT_BYTES;
     if (item->content == CONTENT_JSON && strcmp(name, "value") != 0 &&
-        jsontext_check(&item->value, &error) != STATUS_OK && !was_json_at_first(item->value)) {
+        jsontext_check(&item->value, &error) != STATUS_OK && !item_record_was_json(item->value)) {
         return export_refuse(object, name, "%s", error.text);
     }
     item->size_bytes = item->value.size;

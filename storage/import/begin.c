@@ -5,7 +5,7 @@
 #include "storage/import/operations.h"
 #include "storage/nouns/erasure.h"
 #include "storage/nouns/namespace.h"
-#include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 #include "storage/schema/origin.h"
 #include "storage/state/import_progress.h"
 

@@ -6,7 +6,7 @@
 #include "storage/import/batch.h"
 #include "storage/nouns/event_log.h"
 #include "storage/nouns/session.h"
-#include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 #include "storage/schema/origin.h"
 #include "storage/state/event_id.h"
 

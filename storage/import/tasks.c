@@ -3,7 +3,7 @@
  * An imported task is queued like a newly created one, so lanes fill in file order. No worker can
  * take the task before IMPORT_END. */
 #include "storage/import/batch.h"
-#include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/attempts.h"
 #include "storage/tasks/join.h"

@@ -11,10 +11,6 @@
 #include "base/core/buffer.h"
 #include "base/core/error.h"
 
-/* From this feature level (feature.h) on, nodes store and merge any JSON text that this reader
- * accepts. At lower levels, they also reject text that document_parse() rejects. */
-#define JSONTEXT_LEVEL 2
-
 struct jsontext {
     /* Private. */
     struct slice text;

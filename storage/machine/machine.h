@@ -10,7 +10,6 @@
 #ifndef HOLDFAST_STORAGE_MACHINE_H
 #define HOLDFAST_STORAGE_MACHINE_H
 
-#include "storage/schema/feature.h"
 #include "storage/schema/tasks/fields.h"
 #include "storage/state/execution.h"
 

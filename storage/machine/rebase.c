@@ -2,9 +2,10 @@
 
 #include "base/core/buffer.h"
 #include "base/core/check.h"
+#include "storage/machine/machine.h"
 #include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
-#include "storage/machine/machine.h"
+#include "storage/schema/old_levels.h"
 #include "storage/schema/origin.h"
 #include "storage/schema/rows.h"
 

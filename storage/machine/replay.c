@@ -13,6 +13,7 @@
 #include "base/core/memory.h"
 #include "base/os/thread.h"
 #include "base/os/usage.h"
+#include "storage/schema/feature.h"
 
 #define LOOK_ENTRIES 64u /* After so many, as it takes a commit. */
 /* Beside a running node, a replay gets this part of the memory for flushes. */

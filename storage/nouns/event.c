@@ -9,8 +9,8 @@
 #include "storage/nouns/event_log.h"
 #include "storage/nouns/operations.h"
 #include "storage/nouns/session.h"
-#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/old_levels.h"
 #include "storage/state/event_frames.h"
 #include "storage/state/event_id.h"
 #include "storage/state/expiry.h"
@@ -68,9 +68,10 @@ static bool has_hash_if_decompressed(struct execution *execution, const struct n
     return is_same;
 }
 
-/* Are these the contents of the event that is @known? One that was stored below JSONTEXT_LEVEL has
- * its numbers as document_write() writes them, and a client repeats it with its own digits. No
- * large event is that old, and parsing one would take much time and memory. */
+/* Are these the contents of the event that is @known? One that was stored below
+ * FEATURE_LEVEL_JSON_TEXT has its numbers as document_write() writes them, and a client repeats it
+ * with its own digits. No large event is that old, and parsing one would take much time and memory.
+ */
 static bool has_contents(struct execution *execution, const struct new_event *event,
                          const struct event_id *known)
 {

@@ -1,7 +1,7 @@
 #include "storage/nouns/fence.h"
 
 #include "storage/nouns/session.h"
-#include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 #include "storage/tasks/epoch.h"
 #include "storage/tasks/task.h"
 

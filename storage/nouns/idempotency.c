@@ -5,8 +5,8 @@
 #include "base/text/grammar.h"
 #include "base/text/hex.h"
 #include "storage/kv/row_format.h"
-#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/old_levels.h"
 #include "storage/schema/packing.h"
 #include "storage/state/expiry.h"
 #include "storage/state/quota_check.h"
@@ -153,7 +153,8 @@ enum status idempotency_keep(struct execution *execution, const struct command *
         .request_hash = {command->request_hash[0], command->request_hash[1]},
         .expires_at_ms = execution->now_ms + LIMIT_IDEMPOTENCY_MS,
         .result = buffer_slice(&slot->result),
-        .is_counted = execution->ns.id != 0 && execution->feature_level >= QUOTA_ANSWERS_LEVEL,
+        .is_counted =
+            execution->ns.id != 0 && execution->feature_level >= FEATURE_LEVEL_COUNTED_ANSWERS,
         .is_packed = packs(execution),
     };
     struct buffer *payload = &execution->scratch;

@@ -22,7 +22,8 @@ struct idempotency_record {
     uint64_t request_hash[2];
     uint64_t expires_at_ms;
     struct slice result; /* As it is stored; borrowed from the transaction. */
-    bool is_counted; /* In answer_bytes of its namespace: kept from QUOTA_ANSWERS_LEVEL on. */
+    bool is_counted; /* In answer_bytes of its namespace: kept from FEATURE_LEVEL_COUNTED_ANSWERS
+                        on. */
     bool is_packed;  /* The result is (packing.h): from FEATURE_LEVEL_PACKED_ANSWERS on. */
 };
 

@@ -11,8 +11,8 @@
 #include "base/core/mutation.h"
 #include "storage/json/jsontext.h"
 #include "storage/nouns/operations.h"
-#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/old_levels.h"
 #include "storage/state/expiry.h"
 #include "storage/state/item_record.h"
 #include "storage/state/merge.h"
@@ -131,8 +131,8 @@ static enum status write(struct execution *execution, const struct found *found,
 /* Whatever an operation makes of an item must fit for all programs of the cluster. */
 static size_t limit_of(const struct execution *execution)
 {
-    return execution->feature_level < FEATURE_LARGE_LEVEL ? FEATURE_FIRST_ITEM_BYTES
-                                                          : LIMIT_ITEM_BYTES;
+    return execution->feature_level < FEATURE_LEVEL_LARGE_ITEMS ? FEATURE_FIRST_ITEM_BYTES
+                                                                : LIMIT_ITEM_BYTES;
 }
 
 /* The document changed: note it, give its row as the result, write it. */

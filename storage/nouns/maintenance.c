@@ -16,8 +16,8 @@
 #include "base/core/check.h"
 #include "storage/nouns/noun.h"
 #include "storage/nouns/operations.h"
-#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/old_levels.h"
 #include "storage/state/change.h"
 #include "storage/state/expiry.h"
 

@@ -2,7 +2,7 @@
 
 #include "base/core/mutation.h"
 #include "storage/nouns/session.h"
-#include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 
 static bool makes_session(const struct operation *operation)
 {

@@ -4,8 +4,8 @@
 
 #include "base/core/limits.h"
 #include "storage/kv/row_format.h"
-#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/old_levels.h"
 #include "storage/state/expiry.h"
 
 struct tombstone {

@@ -5,7 +5,7 @@
 #include "base/core/check.h"
 #include "base/core/limits.h"
 #include "base/core/wire.h"
-#include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 
 #define ENTRY_ALIGNMENT 8
 

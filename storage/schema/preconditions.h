@@ -21,9 +21,6 @@ struct condition {
     uint64_t tags[LIMIT_TAGS]; /* The ETags to match, each a revision. */
 };
 
-/* The feature level that added epoch and session-user preconditions (feature.h). */
-#define PRECONDITIONS_EPOCH_LEVEL 2
-
 struct preconditions {
     struct condition if_match;
     struct condition if_none_match;

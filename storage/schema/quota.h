@@ -18,12 +18,6 @@ enum quota {
     QUOTAS
 };
 
-/* The feature level that added quotas (feature.h). */
-#define QUOTA_LEVEL 2
-
-/* From this feature level on, stored responses are counted and QUOTA_ANSWER_BYTES can be set. */
-#define QUOTA_ANSWERS_LEVEL 3
-
 struct namespace_counters;
 
 /* The quota's name in the API, such as "max_bytes". */

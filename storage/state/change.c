@@ -3,8 +3,8 @@
 #include "base/core/limits.h"
 #include "base/core/mutation.h"
 #include "base/core/wire.h"
-#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/old_levels.h"
 #include "storage/schema/origin.h"
 
 #define CHANGE_VERSION 1

@@ -4,8 +4,8 @@
 #include "base/core/wire.h"
 #include "base/text/hex.h"
 #include "storage/kv/row_format.h"
-#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/old_levels.h"
 
 static const struct row_field event_id_fields[] = {
     ROW_FIELD(event_id, seq),      ROW_FIELD(event_id, first_seq),

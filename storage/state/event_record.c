@@ -2,7 +2,7 @@
 
 #include "base/core/limits.h"
 #include "base/core/wire.h"
-#include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 
 #define VERSION_SHORT 2 /* Version 1 is an event_row. */
 

@@ -1,8 +1,8 @@
 #include "storage/state/execution.h"
 
 #include "base/core/check.h"
-#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/old_levels.h"
 
 /* What a missing part of a namespace's records means. */
 static enum status must_exist(enum status status)

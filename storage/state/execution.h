@@ -57,7 +57,6 @@ struct held_copy {
  * amount for each change. Beyond EXECUTION_WORK_BYTES, the remaining commands of clients are not
  * executed but get OUTCOME_DEFERRED, and their nodes send them again. All nodes must count alike: a
  * change to what is counted needs a feature level. */
-#define EXECUTION_WORK_LEVEL   3
 #define EXECUTION_WORK_BYTES   (32u << 20)
 #define EXECUTION_CHANGE_BYTES 1024u
 

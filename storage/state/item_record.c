@@ -1,8 +1,9 @@
 #include "storage/state/item_record.h"
 
 #include "base/core/wire.h"
-#include "storage/schema/feature.h"
+#include "storage/json/document.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/old_levels.h"
 
 #define VERSION_ROW   1 /* The record is an encoded item_row. */
 #define VERSION_SHORT 2
@@ -117,4 +118,16 @@ enum status item_read(struct txn *txn, uint64_t namespace_id, struct slice key,
         *row = decoded;
     }
     return status;
+}
+
+bool item_record_was_json(struct slice value)
+{
+    json_t *tree;
+
+    if (value.size == 0 || value.size > FEATURE_FIRST_ITEM_BYTES ||
+        document_parse(value, &tree, NULL) != STATUS_OK) {
+        return false;
+    }
+    json_decref(tree);
+    return true;
 }

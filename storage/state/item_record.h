@@ -29,4 +29,8 @@ MUST_USE enum status item_record_decode(struct slice key, struct slice payload,
 MUST_USE enum status item_read(struct txn *txn, uint64_t namespace_id, struct slice key,
                                struct item_row *row);
 
+/* True if @value counted as JSON at feature level 1. Such items must stay importable, although
+ * they may contain NUL bytes: that level validated with jansson, which skips them. */
+bool item_record_was_json(struct slice value);
+
 #endif

@@ -6,6 +6,7 @@
 #include "storage/json/outline.h"
 #include "storage/json/patch.h"
 #include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 
 /* --- Streaming merge, without a tree of the target --- */
 
@@ -143,11 +144,12 @@ enum status merge_patch(struct txn *txn, struct slice target, struct slice patch
         return status;
     }
     status = STATUS_CORRUPT;
-    if (level >= JSONTEXT_LEVEL) {
+    if (level >= FEATURE_LEVEL_JSON_TEXT) {
         status = merge_patch_text(target, patch, merged);
     }
-    /* Use jansson if the feature level is less than JSONTEXT_LEVEL, or if merge_patch_text()
-     * rejected the target: older items may contain NUL bytes, which jansson skips. */
+    /* Use jansson if the feature level is less than FEATURE_LEVEL_JSON_TEXT, or if
+     * merge_patch_text() rejected the target: older items may contain NUL bytes, which jansson
+     * skips. */
     return status == STATUS_CORRUPT ? merge_trees(target, patch, merged) : status;
 }
 

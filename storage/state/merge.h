@@ -1,6 +1,6 @@
 /* Applies merge patches (RFC 7396) to documents that are stored as JSON text. From
- * JSONTEXT_LEVEL on, numbers keep all their digits and strings their exact contents, in both target
- * and patch. The exception is an item from feature level 1 that contains NUL bytes. */
+ * FEATURE_LEVEL_JSON_TEXT on, numbers keep all their digits and strings their exact contents, in
+ * both target and patch. The exception is an item from feature level 1 that contains NUL bytes. */
 #ifndef HOLDFAST_STORAGE_MERGE_H
 #define HOLDFAST_STORAGE_MERGE_H
 
@@ -8,14 +8,15 @@
 #include "storage/kv/store.h"
 
 /* Apply @patch to @target, and append the result as compact JSON. All nodes must produce identical
- * bytes, so while the feature level in @txn is below JSONTEXT_LEVEL, this merges like the oldest
- * release, which parses and reformats numbers.
+ * bytes, so while the feature level in @txn is below FEATURE_LEVEL_JSON_TEXT, this merges like the
+ * oldest release, which parses and reformats numbers.
  *
  * Returns STATUS_CORRUPT if the target is not JSON, or STATUS_INVALID if the patch is not. */
 MUST_USE enum status merge_patch(struct txn *txn, struct slice target, struct slice patch,
                                  struct buffer *merged);
 
-/* The merge that merge_patch() uses from JSONTEXT_LEVEL on: one pass, no tree of the target. */
+/* The merge that merge_patch() uses from FEATURE_LEVEL_JSON_TEXT on: one pass, no tree of the
+ * target. */
 MUST_USE enum status merge_patch_text(struct slice target, struct slice patch,
                                       struct buffer *merged);
 

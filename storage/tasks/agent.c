@@ -1,8 +1,8 @@
 #include "storage/tasks/agent.h"
 
 #include "base/core/check.h"
-#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/old_levels.h"
 #include "storage/state/metadata.h"
 #include "storage/tasks/operations.h"
 

@@ -2,7 +2,7 @@
 #include "storage/tasks/attempts.h"
 
 #include "base/core/wire.h"
-#include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 
 bool attempts_next(struct slice *walk, struct attempt_row *attempt)
 {

@@ -134,8 +134,7 @@ enum status execute_agent_bulk(struct execution *execution, const struct operati
     return status;
 }
 
-/* Retry a batch of failed tasks, without a filter or cursor. This operation exists for feature
- * level 2, which lacks AGENT_BULK. */
+/* Retry a batch of failed tasks, without a filter or cursor. */
 enum status execute_agent_retry(struct execution *execution, const struct operation *operation,
                                 struct operation_result *result)
 {

@@ -1,6 +1,6 @@
 #include "storage/tasks/join.h"
 
-#include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 #include "storage/state/expiry.h"
 #include "storage/tasks/steps/children.h"
 

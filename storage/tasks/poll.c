@@ -8,18 +8,13 @@
  *
  * The result is a list of struct polled (storage/schema/tasks/result.h). */
 #include "base/core/check.h"
+#include "storage/schema/old_levels.h"
 #include "storage/schema/tasks/result.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/held.h"
 #include "storage/tasks/instance.h"
 #include "storage/tasks/life.h"
 #include "storage/tasks/operations.h"
-
-/* From this feature level on, LIMIT_POLL_BYTES also applies to redelivered tasks. */
-#define LIMITED_REPEAT_LEVEL 3
-/* From this feature level on, LIMIT_HELD_TASKS also applies when an instance resumes requeued
- * tasks. */
-#define LIMITED_ADOPTION_LEVEL 3
 
 struct poll {
     struct execution *execution;
@@ -89,7 +84,7 @@ static enum status may_hold(const struct poll *poll, const struct task_row *row,
     enum status status;
 
     *may = true;
-    if (poll->execution->feature_level < LIMITED_ADOPTION_LEVEL ||
+    if (poll->execution->feature_level < FEATURE_LEVEL_LIMITED_ADOPTION ||
         (row->status == TASK_RUNNING && row->holder_epoch == poll->instance.epoch)) {
         return STATUS_OK;
     }
@@ -148,7 +143,7 @@ static enum status give_again(struct poll *poll)
         if (status != STATUS_OK || row.cancelled_at_ms != 0) {
             continue;
         }
-        if (poll->execution->feature_level >= LIMITED_REPEAT_LEVEL && !fits(poll, &row)) {
+        if (poll->execution->feature_level >= FEATURE_LEVEL_LIMITED_REPEAT && !fits(poll, &row)) {
             poll->is_full = true;
             break;
         }

@@ -3,8 +3,8 @@
 #include <inttypes.h>
 
 #include "base/text/calendar.h"
-#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/old_levels.h"
 #include "storage/state/change.h"
 #include "storage/state/expiry.h"
 #include "storage/tasks/life.h"
@@ -297,17 +297,13 @@ static enum status create_task(struct execution *execution, const struct schedul
     return status;
 }
 
-/* From this feature level on, ignore a next_at_ms that the leader computed from an older version
- * of the schedule; see is_outdated(). */
-#define CURRENT_PLAN_LEVEL 4
-
 /* True if @row still needs its next run time, and has changed since the revision in @seen, at which
  * the leader read it. The caller's comparison of next_at_ms misses this case: every change of the
  * timing resets next_at_ms to 0, so it is 0 both before and after a second change. */
 static bool is_outdated(const struct execution *execution, const struct schedule_row *row,
                         const struct condition *seen)
 {
-    return execution->feature_level >= CURRENT_PLAN_LEVEL && row->next_at_ms == 0 &&
+    return execution->feature_level >= FEATURE_LEVEL_CURRENT_PLAN && row->next_at_ms == 0 &&
            seen->kind == CONDITION_TAGS && row->revision > seen->tags[0];
 }
 

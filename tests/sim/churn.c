@@ -388,7 +388,7 @@ static void draw_change(struct cluster *cluster, struct member_change *change)
 
 static void request(struct node *node, struct member_change *change)
 {
-    if (change->kind == MEMBER_CHANGE_REMOVE || membership_is_replacement(change->kind)) {
+    if (change->kind == MEMBER_CHANGE_REMOVE || change->kind == MEMBER_CHANGE_REPLACE) {
         node->cluster->churn->was_asked_out[strtoul(change->name + 1, NULL, 10)] = true;
     }
     agreement_request(node->agreement, &change->base, sim_now_ms(node->cluster->sim));

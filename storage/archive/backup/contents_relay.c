@@ -12,7 +12,8 @@
 #include "base/net/node_token.h"
 
 #define CONNECT_MS 3000u
-#define STALL_S    3600u
+/* How long the other node may send nothing. Time in which the receiver blocks does not count. */
+#define SILENCE_MS 60000u
 /* The TLS server name between nodes. --tls-cert does not cover this reserved name, so the other
  * node responds with a certificate that it signs with the cluster's keys (authority.pem). */
 #define NODE_NAME "node.holdfast.invalid"
@@ -117,6 +118,7 @@ static enum status get_range(struct relay *relay, struct image_range wanted,
                                        .url = relay->url,
                                        .fields = fields,
                                        .n_fields = 2,
+                                       .silence_ms = SILENCE_MS,
                                        .write = write,
                                        .data = relay};
     struct exchange_answer answer = {.status = 0};
@@ -154,20 +156,6 @@ static enum status get_backup(struct relay *relay, struct error *error)
     return range.first == range.end ? STATUS_OK : get_range(relay, range, pass_bytes, error);
 }
 
-/* Return how many seconds to wait for data from the other node. The timeout grows with the state,
- * because release 0.7.0 and earlier copy and verify the whole backup before they respond. */
-static unsigned stall_s(const struct contents_options *options)
-{
-    uint64_t rate = options->bytes_per_second < LIMIT_TRANSFER_RATE ? options->bytes_per_second
-                                                                    : LIMIT_TRANSFER_RATE;
-    struct store_statistics store;
-
-    if (store_statistics(options->store, &store, NULL) != STATUS_OK) {
-        return STALL_S; /* Ignore the error: other users of the store report it. */
-    }
-    return STALL_S + (unsigned)(4 * store.used_bytes / rate);
-}
-
 /* If this node has the cluster's keys (authority.pem), connect with TLS and authenticate with them.
  * The other node must then have the same keys. */
 enum status contents_relay(const struct contents_options *options,
@@ -177,7 +165,6 @@ enum status contents_relay(const struct contents_options *options,
     struct authority *authority =
         options->authority == NULL ? NULL : authority_file_get(options->authority);
     struct exchange_options exchange = {.connect_ms = CONNECT_MS,
-                                        .stall_s = stall_s(options),
                                         .is_direct = true,
                                         .is_canceled = receiver->is_canceled,
                                         .data = receiver->data};

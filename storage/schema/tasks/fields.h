@@ -17,7 +17,6 @@ struct agent_operation {
     uint64_t max_running; /* 0 means unlimited. */
     bool has_pause;
     uint64_t pause_ms; /* Pause for this long from now; 0 resumes the agent. */
-    /* The remaining fields need FEATURE_LEVEL_START_RATE. */
     bool has_max_starts;
     bool has_manual;
     bool is_manual;
@@ -50,12 +49,12 @@ struct task_operation {
     bool is_final; /* FAIL: do not retry the task. */
     bool has_delay;
     uint64_t delay_ms;
-    bool is_now; /* RETRY: make a queued task due now. Needs FEATURE_LEVEL_RETRY_NOW. */
+    bool is_now; /* RETRY: make a queued task due now. */
     /* @name identifies the step or wait for STEP, SUSPEND and SIGNAL. STEP also carries a value
      * or an error, SUSPEND its timeout in @delay_ms, and SIGNAL a value. */
     struct slice name;
     bool has_error;
-    bool waits_for_children; /* Only SUSPEND uses this flag. Needs FEATURE_LEVEL_CHILDREN. */
+    bool waits_for_children; /* Only SUSPEND uses this flag. */
 };
 
 struct poll_operation {
@@ -140,8 +139,8 @@ struct new_task {
     uint64_t backoff_ms;
     uint64_t timeout_ms; /* 0 if there is no timeout. */
     uint64_t retention_ms;
-    uint64_t max_backoff_ms; /* 0 if omitted. Needs FEATURE_LEVEL_LONG_BACKOFF. */
-    struct slice parent;     /* Empty means null. Needs FEATURE_LEVEL_CHILDREN. */
+    uint64_t max_backoff_ms; /* 0 if omitted. */
+    struct slice parent;     /* Empty means null. */
 };
 
 /* Encode or decode a single task. The decoded task borrows from @bytes. Decoding can fail with

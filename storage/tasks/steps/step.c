@@ -1,6 +1,6 @@
 #include "storage/tasks/steps/step.h"
 
-#include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 #include "storage/state/view_walk.h"
 
 /* Deleting a step costs one extra unit of the maintenance budget per this many bytes. */

@@ -9,7 +9,6 @@
 
 #include "base/core/memory.h"
 #include "storage/export/line.h"
-#include "storage/schema/feature.h"
 #include "storage/tasks/task.h"
 #include "tests/lib/storage/task_fixture.h"
 

@@ -85,7 +85,7 @@ static void the_quota_of_answers_needs_its_level_only_to_be_set(void **state)
 {
     struct api_fixture *f = *state;
 
-    f->node->status.feature_level = QUOTA_ANSWERS_LEVEL - 1;
+    f->node->status.feature_level = FEATURE_LEVEL_COUNTED_ANSWERS - 1;
     (void)api_expect(f, "PUT", NS, "", "{\"quotas\":{\"max_bytes\":1}}", 200, NULL);
     (void)api_expect(f, "PATCH", NS, "", "{\"quotas\":null}", 200, NULL);
     (void)api_expect(f, "PATCH", NS, "", "{\"quotas\":{\"max_answer_bytes\":null}}", 200, NULL);

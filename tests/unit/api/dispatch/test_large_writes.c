@@ -70,7 +70,7 @@ static void commands_are_deferred_one_byte_beyond_the_work_of_an_entry(void **st
     size_t row_bytes;
     uint64_t revision;
 
-    raise_level(f, EXECUTION_WORK_LEVEL);
+    raise_level(f, FEATURE_LEVEL_WORK_LIMIT);
     put_large_item(f, size);
     row_bytes = state_answer(f, 0).first.row.size;
     put_large_item(f, size - row_bytes / 2 + 1);
@@ -86,7 +86,7 @@ static void what_is_read_and_what_is_undone_counts_too(void **state)
 {
     struct state_fixture *f = *state;
 
-    raise_level(f, EXECUTION_WORK_LEVEL);
+    raise_level(f, FEATURE_LEVEL_WORK_LIMIT);
     put_large_item(f, LIMIT_ITEM_BYTES);
 
     assert_int_equal(execute_many(f, on_item(OPERATION_ITEM_GET, ""), 2), 4);
@@ -97,7 +97,7 @@ static void nothing_is_deferred_at_the_level_before(void **state)
 {
     struct state_fixture *f = *state;
 
-    raise_level(f, EXECUTION_WORK_LEVEL - 1);
+    raise_level(f, FEATURE_LEVEL_WORK_LIMIT - 1);
     put_large_item(f, LIMIT_ITEM_BYTES);
 
     assert_int_equal(execute_many(f, on_item(OPERATION_ITEM_PATCH, "{}"), 1), COMMANDS);

@@ -242,7 +242,6 @@ static void old_names_work_without_their_files(void **state)
     assert_int_equal(hour_of_nine("Old"), 8);
     assert_int_equal(cron_check_zone(slice_of_string("older"), &names, NULL), STATUS_OK);
     assert_string_equal(names.spelled, "Older");
-    assert_string_equal(names.file, "Here");
     assert_int_equal(cron_check_zone(slice_of_string("Loop"), &names, NULL), STATUS_INVALID);
 }
 

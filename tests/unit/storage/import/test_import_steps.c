@@ -9,7 +9,6 @@
 #include "storage/machine/rebase.h"
 #include "storage/nouns/erasure.h"
 #include "storage/schema/entry.h"
-#include "storage/schema/feature.h"
 #include "storage/schema/origin.h"
 #include "tests/lib/storage/import_fixture.h"
 

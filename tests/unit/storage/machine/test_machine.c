@@ -14,6 +14,7 @@
 #include "storage/schema/entry.h"
 #include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/old_levels.h"
 #include "tests/lib/storage/state.h"
 
 static void never_called(void *data, uint32_t bundle, uint32_t command, struct slice result)

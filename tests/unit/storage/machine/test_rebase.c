@@ -7,9 +7,10 @@
 
 #include <cmocka.h>
 
-#include "storage/state/change.h"
-#include "storage/schema/keys.h"
 #include "storage/machine/rebase.h"
+#include "storage/schema/keys.h"
+#include "storage/schema/old_levels.h"
+#include "storage/state/change.h"
 #include "tests/lib/storage/state.h"
 
 #define CLUSTER  "01234567-89ab-cdef-0123-456789abcdef"

@@ -9,9 +9,10 @@
 
 #include <cmocka.h>
 
-#include "storage/schema/feature.h"
 #include "storage/json/jsontext.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/old_levels.h"
 #include "tests/lib/storage/state.h"
 
 #define TTL 1000u
@@ -206,7 +207,8 @@ static void patch_of_bytes_is_refused(void **state)
 /* Nodes must agree on every byte: only from its level on may a merge keep the digits. */
 static void patch_keeps_digits_from_its_feature_level_on(void **state)
 {
-    struct operation raise = {.kind = OPERATION_FEATURE_RAISE, .feature_level = JSONTEXT_LEVEL};
+    struct operation raise = {.kind = OPERATION_FEATURE_RAISE,
+                              .feature_level = FEATURE_LEVEL_JSON_TEXT};
     struct state_fixture *f = *state;
 
     operate(f, item_put("a", "{\"n\": 1.50, \"m\": 2.50}"));
@@ -221,7 +223,8 @@ static void patch_keeps_digits_from_its_feature_level_on(void **state)
 /* jansson passes over a byte of 0, and so did the first release. */
 static void what_was_taken_for_json_once_can_be_patched(void **state)
 {
-    struct operation raise = {.kind = OPERATION_FEATURE_RAISE, .feature_level = JSONTEXT_LEVEL};
+    struct operation raise = {.kind = OPERATION_FEATURE_RAISE,
+                              .feature_level = FEATURE_LEVEL_JSON_TEXT};
     struct operation put = item_put("a", "");
     struct state_fixture *f = *state;
 

@@ -9,7 +9,6 @@
 
 #include <cmocka.h>
 
-#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "tests/lib/storage/state.h"
 

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "storage/nouns/erasure.h"
-#include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 #include "storage/state/change.h"
 #include "storage/state/expiry.h"
 #include "tests/lib/storage/state.h"

@@ -9,6 +9,7 @@
 
 #include "storage/nouns/idempotency.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/old_levels.h"
 #include "storage/schema/packing.h"
 #include "storage/state/quota_check.h"
 #include "tests/lib/base/deadline.h"
@@ -255,7 +256,7 @@ static void the_last_answer_fits_and_no_more(void **state)
     struct buffer packed = BUFFER_EMPTY;
     uint64_t one;
 
-    raise_level(f, QUOTA_ANSWERS_LEVEL);
+    raise_level(f, FEATURE_LEVEL_COUNTED_ANSWERS);
     assert_int_equal(with_key(f, "k1", item_put("a", "1")), OUTCOME_CREATED);
     packing_pack(buffer_slice(&f->results[0]), &packed);
     one = quota_answer_bytes(slice_of_string("k1"), packed.size);
@@ -276,7 +277,7 @@ static void repetitions_deletes_and_ends_of_tasks_need_no_room_for_answers(void 
     struct operation get = {.kind = OPERATION_ITEM_GET, .item.key = slice_of_string("a")};
     struct operation cancel = {.kind = OPERATION_TASK_CANCEL, .task.id = slice_of_string("t1")};
 
-    raise_level(f, QUOTA_ANSWERS_LEVEL);
+    raise_level(f, FEATURE_LEVEL_COUNTED_ANSWERS);
     assert_int_equal(with_key(f, "k1", item_put("a", "1")), OUTCOME_CREATED);
     (void)create_task_in(f, "t1");
     limit_answers(f, 1);
@@ -314,7 +315,7 @@ static void polls_store_no_payloads_beyond_the_quota(void **state)
     struct task_operation unknown = {.id = slice_of_string("unknown"), .epoch = 1};
     struct instance_row instance;
 
-    raise_level(f, QUOTA_ANSWERS_LEVEL);
+    raise_level(f, FEATURE_LEVEL_COUNTED_ANSWERS);
     (void)create_task_in(f, "t1");
     assert_int_equal(instance_row_decode(operate(f, enter).first.row, &instance), STATUS_OK);
     poll.poll.epoch = instance.epoch;
@@ -336,11 +337,11 @@ static void no_answer_counts_a_day_after_the_last_key(void **state)
     struct operation other = {.kind = OPERATION_NAMESPACE_PUT, .ns.name = slice_of_string("other")};
     uint64_t one;
 
-    raise_level(f, QUOTA_ANSWERS_LEVEL - 1);
+    raise_level(f, FEATURE_LEVEL_COUNTED_ANSWERS - 1);
     (void)with_key(f, "k1", item_put("a", "1"));
     (void)with_key(f, "k2", item_put("a", "1"));
     assert_int_equal(state_counters(f).answer_bytes, 0);
-    raise_level(f, QUOTA_ANSWERS_LEVEL);
+    raise_level(f, FEATURE_LEVEL_COUNTED_ANSWERS);
     (void)with_key(f, "k3", item_put("a", "1"));
     one = state_counters(f).answer_bytes;
     assert_true(one > 0);

@@ -9,8 +9,8 @@
 #include <cmocka.h>
 
 #include "storage/kv/memtable.h"
-#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/old_levels.h"
 #include "tests/lib/base/deadline.h"
 #include "tests/lib/storage/state.h"
 

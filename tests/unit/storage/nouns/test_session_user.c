@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 #include "tests/lib/storage/state.h"
 
 /* On the session "s", with the condition that it is @user's; NULL: without one. */

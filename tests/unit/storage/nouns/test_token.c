@@ -11,6 +11,7 @@
 #include "storage/nouns/token.h"
 #include "storage/schema/entry.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/old_levels.h"
 #include "tests/lib/storage/state.h"
 
 #define TTL_MS 60000u

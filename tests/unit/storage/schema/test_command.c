@@ -9,6 +9,7 @@
 
 #include "storage/schema/command.h"
 #include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 
 #define TEXT(literal) slice_of(literal, sizeof(literal) - 1)
 
@@ -532,13 +533,13 @@ static void what_later_programs_take_needs_their_feature_level(void **state)
     command.n_operations = FEATURE_FIRST_OPERATIONS;
     assert_int_equal(command_feature_level(&command), FEATURE_LEVEL_FIRST);
     command.n_operations++;
-    assert_int_equal(command_feature_level(&command), FEATURE_LARGE_LEVEL);
+    assert_int_equal(command_feature_level(&command), FEATURE_LEVEL_LARGE_ITEMS);
 
     command.n_operations = 1;
     operations[0].item.value = slice_of(large, FEATURE_FIRST_ITEM_BYTES);
     assert_int_equal(command_feature_level(&command), FEATURE_LEVEL_FIRST);
     operations[0].item.value.size++;
-    assert_int_equal(command_feature_level(&command), FEATURE_LARGE_LEVEL);
+    assert_int_equal(command_feature_level(&command), FEATURE_LEVEL_LARGE_ITEMS);
 
     operations[0] = make_operation(OPERATION_NAMESPACE_PUT);
     assert_int_equal(command_feature_level(&command), QUOTA_LEVEL);

@@ -10,6 +10,7 @@
 #include "base/core/wire.h"
 #include "storage/schema/entry.h"
 #include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 
 static void add_bundle(struct buffer *entry, uint64_t sequence, const char *const *commands,
                        uint32_t n)

@@ -8,7 +8,7 @@
 
 #include "base/core/wire.h"
 #include "storage/nouns/idempotency.h"
-#include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 #include "storage/schema/packing.h"
 #include "tests/lib/base/golden.h"
 #include "tests/lib/storage/state.h"

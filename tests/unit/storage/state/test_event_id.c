@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "base/text/uuid.h"
-#include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 #include "tests/lib/storage/event_fixture.h"
 
 #define LEVEL FEATURE_LEVEL_ORDERED_EVENT_IDS

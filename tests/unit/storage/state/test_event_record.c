@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <zstd.h>
 
-#include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 #include "storage/state/event_frames.h"
 #include "storage/state/event_record.h"
 #include "tests/lib/base/golden.h"

@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "base/core/memory.h"
-#include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 #include "storage/snapshot/image_export.h"
 #include "tests/lib/base/scratch.h"
 #include "tests/lib/storage/state.h"

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 #include "storage/tasks/look.h"
 #include "tests/lib/storage/task_fixture.h"
 

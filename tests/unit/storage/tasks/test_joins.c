@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 #include "tests/lib/storage/task_fixture.h"
 
 static void a_join_starts_once_after_all_that_it_waits_for(void **state)

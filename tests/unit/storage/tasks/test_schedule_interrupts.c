@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/old_levels.h"
 #include "storage/state/change.h"
 #include "tests/lib/storage/state.h"
 #include "tests/lib/storage/task_fixture.h"

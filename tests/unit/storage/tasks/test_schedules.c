@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 #include "storage/tasks/schedule.h"
 #include "tests/lib/storage/task_fixture.h"
 

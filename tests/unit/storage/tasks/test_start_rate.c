@@ -7,7 +7,6 @@
 
 #include <cmocka.h>
 
-#include "storage/schema/feature.h"
 #include "storage/tasks/agent.h"
 #include "tests/lib/storage/task_fixture.h"
 

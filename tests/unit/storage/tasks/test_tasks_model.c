@@ -16,6 +16,7 @@
 #include <cmocka.h>
 
 #include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 #include "tests/lib/base/patience.h"
 #include "tests/lib/storage/task_fixture.h"
 
