@@ -342,6 +342,7 @@ tests_unit_api_access_test_token_causes_SOURCES = tests/unit/api/access/test_tok
 tests_unit_api_access_test_token_causes_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=log_write_with_fields
 tests_unit_api_access_test_host_SOURCES = tests/unit/api/access/test_host.c $(FAKE_NODE)
 tests_unit_api_access_test_own_key_SOURCES = tests/unit/api/access/test_own_key.c $(FAKE_NODE)
+tests_unit_api_access_test_own_key_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=own_key_set
 tests_unit_api_access_test_own_sessions_SOURCES = tests/unit/api/access/test_own_sessions.c $(FAKE_NODE)
 tests_unit_api_access_test_scope_SOURCES = tests/unit/api/access/test_scope.c $(FAKE_NODE)
 tests_unit_api_activity_test_audit_SOURCES = tests/unit/api/activity/test_audit.c $(FAKE_NODE)
@@ -363,8 +364,9 @@ tests_unit_api_data_test_restored_twice_SOURCES = tests/unit/api/data/test_resto
 tests_unit_api_data_test_sessions_api_SOURCES = tests/unit/api/data/test_sessions_api.c $(FAKE_NODE)
 tests_unit_api_data_test_transactions_api_SOURCES = tests/unit/api/data/test_transactions_api.c $(FAKE_NODE)
 tests_unit_api_dispatch_test_compressed_events_SOURCES = \
-	tests/unit/api/dispatch/test_compressed_events.c $(FAKE_NODE)
-tests_unit_api_dispatch_test_compressed_events_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=ZSTD_decompressDCtx
+	tests/unit/api/dispatch/test_compressed_events.c $(FAKE_NODE) $(PLAIN_EVENTS)
+tests_unit_api_dispatch_test_compressed_events_LDFLAGS = \
+	$(AM_LDFLAGS) -Wl,--wrap=ZSTD_decompressDCtx,--wrap=event_compressor_run
 tests_unit_api_data_test_turn_costs_SOURCES = tests/unit/api/data/test_turn_costs.c $(FAKE_NODE)
 tests_unit_api_dispatch_test_large_writes_SOURCES = tests/unit/api/dispatch/test_large_writes.c $(FAKE_NODE)
 tests_unit_api_dispatch_test_random_requests_SOURCES = \
@@ -410,8 +412,10 @@ tests_unit_api_streams_test_draft_batches_SOURCES = tests/unit/api/streams/test_
 tests_unit_api_streams_test_draft_eviction_SOURCES = tests/unit/api/streams/test_draft_eviction.c $(FAKE_NODE)
 tests_unit_api_streams_test_drafts_api_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=draft_was_appended
 tests_unit_api_streams_test_drafts_api_SOURCES = tests/unit/api/streams/test_drafts_api.c $(FAKE_NODE)
-tests_unit_api_streams_test_large_events_SOURCES = tests/unit/api/streams/test_large_events.c $(FAKE_NODE)
-tests_unit_api_streams_test_large_events_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=record_open
+tests_unit_api_streams_test_large_events_SOURCES = \
+	tests/unit/api/streams/test_large_events.c $(FAKE_NODE) $(PLAIN_EVENTS)
+tests_unit_api_streams_test_large_events_LDFLAGS = \
+	$(AM_LDFLAGS) -Wl,--wrap=record_open,--wrap=event_compressor_run
 tests_unit_api_streams_test_event_stream_SOURCES = tests/unit/api/streams/test_event_stream.c $(FAKE_NODE)
 tests_unit_api_streams_test_stream_libraries_SOURCES = \
 	tests/unit/api/streams/test_stream_libraries.c $(FAKE_NODE)

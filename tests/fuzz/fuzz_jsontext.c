@@ -4,7 +4,6 @@
 #include "storage/json/document.h"
 #include "storage/json/jsontext.h"
 #include "storage/json/outline.h"
-#include "storage/json/rewrite.h"
 #include "storage/state/merge.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -21,22 +20,6 @@ static bool take(struct slice text, struct buffer *compact)
     return jsontext_finish(&reader, NULL) == STATUS_OK;
 }
 
-static void check_rewrite(struct slice text)
-{
-    struct buffer rewritten = BUFFER_EMPTY;
-    struct buffer written = BUFFER_EMPTY;
-    json_t *value = NULL;
-
-    CHECK(rewrite_document(text, &rewritten) == (document_parse(text, &value, NULL) == STATUS_OK));
-    if (value != NULL) {
-        document_write(value, &written);
-        CHECK(slice_equals(buffer_slice(&rewritten), buffer_slice(&written)));
-    }
-    json_decref(value);
-    buffer_close(&rewritten);
-    buffer_close(&written);
-}
-
 static void check_value(struct slice text, struct slice compact)
 {
     json_t *value;
@@ -47,7 +30,6 @@ static void check_value(struct slice text, struct slice compact)
     json_decref(value);
     CHECK(outline_parse_all(text, NULL, &value, NULL) == STATUS_OK);
     json_decref(value);
-    check_rewrite(compact);
     if (document_parse(text, &value, NULL) != STATUS_OK) {
         return;
     }

@@ -166,8 +166,10 @@ static void execute(struct node *node, struct submission *submission)
 {
     struct command command;
 
-    submission->base.status =
-        submission->feature_level > node->status.feature_level ? STATUS_UNSUPPORTED : node->outcome;
+    submission->base.status = node->status.feature_level < FEATURE_LEVEL_BASE ||
+                                      node->status.feature_level < submission->feature_level
+                                  ? STATUS_UNSUPPORTED
+                                  : node->outcome;
     if (submission->base.status == STATUS_OK && node->n_deferrals > 0) {
         node->n_deferrals--;
         result_begin(&submission->result, 0, 0);

@@ -209,8 +209,7 @@ static const struct kind {
     {1, "GET", "/v1/(tokens|issuers)?<page>", "", ""},
     {1, "POST", "/v1/cluster/members", "",
      "{'name':'n4',<addresses>(|,<role>)(|,'zone':'z')"
-     "(|,'invitation':<value>|,'replace_lost':true|,'temporary':true"
-     "|,'damaged_id':(<value>|'00000000000000a1'),'damaged_part':(<value>|'log'|'state'))}"},
+     "(|,'invitation':<value>|,'replace_lost':true|,'temporary':true)}"},
     {1, "PATCH", "/v1/cluster/members/n<n>", "",
      "{(<role>|<addresses>|'drained':true(|,'for_restart':true))(|,'force':true)}"},
     {1, "DELETE", "/v1/cluster/members/n<n>(|?force=true)", "", ""},

@@ -17,8 +17,7 @@ int import_setup(void **state)
     struct import_fixture *f = memory_new_zeroed(1, sizeof *f);
 
     f->state = state_new();
-    import_do(f,
-              (struct operation){OPERATION_FEATURE_RAISE, .feature_level = FEATURE_LEVEL_IMPORTS});
+    import_do(f, (struct operation){OPERATION_FEATURE_RAISE, .feature_level = 3});
     *state = f;
     return 0;
 }

@@ -9,8 +9,9 @@
 
 #include <cmocka.h>
 
-#include "storage/schema/entry.h"
 #include "storage/machine/rebase.h"
+#include "storage/schema/entry.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/rows.h"
 #include "tests/lib/base/scratch.h"
 

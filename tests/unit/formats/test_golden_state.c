@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "base/core/wire.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/schema/rows.h"
 #include "storage/state/change.h"

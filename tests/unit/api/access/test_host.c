@@ -163,29 +163,12 @@ static void a_token_may_come_with_any_host(void **state)
                      NULL);
 }
 
-static void early_clusters_take_any_host(void **state)
+static void a_cluster_of_the_first_release_checks_hosts_too(void **state)
 {
     struct api_fixture *f = *state;
 
     strcpy(f->node->status.cluster_id, EARLY_CLUSTER);
-    (void)api_expect(f, "GET", NS "/items", "", NULL, 200, NULL);
-}
-
-static void a_cluster_is_as_early_as_the_one_that_it_comes_from(void **state)
-{
-    char first[IDENTITY_CLUSTER_BYTES + 1];
-    char next[IDENTITY_CLUSTER_BYTES + 1];
-
-    (void)state;
-    identity_draw_cluster(NULL, first);
-    assert_false(identity_is_early_cluster(first));
-    identity_draw_cluster(first, next);
-    assert_false(identity_is_early_cluster(next));
-    assert_string_not_equal(first, next);
-    identity_draw_cluster(EARLY_CLUSTER, next);
-    assert_true(identity_is_early_cluster(next));
-    identity_draw_cluster("", next); /* It is not known any more. */
-    assert_true(identity_is_early_cluster(next));
+    (void)api_expect(f, "GET", NS "/items", "", NULL, 403, NULL);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, api_teardown)
@@ -199,8 +182,7 @@ int main(void)
         TEST(machines_and_members_are_called_by_their_names),
         TEST(only_requests_over_loopback_need_a_name_of_this_machine),
         TEST(a_token_may_come_with_any_host),
-        TEST(early_clusters_take_any_host),
-        cmocka_unit_test(a_cluster_is_as_early_as_the_one_that_it_comes_from),
+        TEST(a_cluster_of_the_first_release_checks_hosts_too),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

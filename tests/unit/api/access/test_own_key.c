@@ -8,12 +8,12 @@
 #include <cmocka.h>
 #include <openssl/sha.h>
 
-#include "api/thread/node_status.h"
+#include "api/access/own_key.h"
 #include "base/text/hex.h"
 #include "base/text/uuid.h"
 #include "storage/nouns/idempotency.h"
-#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/old_levels.h"
 #include "tests/lib/api/api_fixture.h"
 #include "tests/lib/storage/walked_counters.h"
 
@@ -22,6 +22,27 @@
 #define ORDERED "018bcfe5-6800-7abc-8def-0123456789ab"
 #define RANDOM  "018bcfe5-6800-4abc-8def-0123456789ab"
 #define COUNTER NS "/items/n?add=1"
+
+/* While true, commands are built as they were at level 2, and as old logs hold them. */
+static bool is_at_level_2;
+
+void __real_own_key_set(const struct request *request, struct slice key, struct arena *arena,
+                        struct command *command);
+void __wrap_own_key_set(const struct request *request, struct slice key, struct arena *arena,
+                        struct command *command);
+
+void __wrap_own_key_set(const struct request *request, struct slice key, struct arena *arena,
+                        struct command *command)
+{
+    __real_own_key_set(request, key, arena, command);
+    if (is_at_level_2) {
+        if (request->caller_size == 0) {
+            command->idempotency_key = key;
+        }
+        command->has_key_time = false;
+        command->key_time_ms = 0;
+    }
+}
 
 static void set_level(struct api_fixture *f, uint8_t level)
 {
@@ -54,7 +75,7 @@ static int set_up(void **state)
     state_free(f->node->state);
     f->node->state = state_new();
     f->thread.store = f->node->state->store;
-    f->node->status.feature_level = 2;
+    is_at_level_2 = true;
     set_level(f, 2);
     add_token(f, "/v1/tokens/ann", ANN);
     add_token(f, "/v1/tokens/bob", BOB);
@@ -63,9 +84,8 @@ static int set_up(void **state)
 
 static void upgrade(struct api_fixture *f)
 {
-    assert_int_equal(api_feature_level(&f->thread), 2); /* The thread keeps this for a while. */
     set_level(f, FEATURE_LEVEL_ORDERED_KEYS);
-    f->node->status.feature_level = FEATURE_LEVEL_ORDERED_KEYS;
+    is_at_level_2 = false;
 }
 
 static const char *sent_by(const char *secret, const char *key)
@@ -98,6 +118,18 @@ static void a_request_from_before_the_upgrade_is_not_executed_again(void **state
     expect_count(f, ANN, RANDOM, "\"value\":2", true);
     api_refuses(f, "POST", NS "/items/other?add=1", sent_by(ANN, ORDERED), NULL,
                 "idempotency-key-reused", NULL);
+}
+
+static void an_anonymous_key_from_before_the_upgrade_is_still_found(void **state)
+{
+    static const char key[] =
+        "Idempotency-Key: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08\r\n";
+    struct api_fixture *f = *state;
+
+    (void)api_expect(f, "POST", COUNTER, key, NULL, 201, NULL);
+    upgrade(f);
+    (void)api_expect(f, "POST", COUNTER, key, NULL, 201, NULL);
+    assert_non_null(reply_header(f->last, "Idempotency-Replayed"));
 }
 
 /* Two repetitions are made at level 2, and executed after a request of level 3. */
@@ -227,7 +259,6 @@ static enum status decode_with_time(const char *key, uint64_t time_ms)
     struct buffer bytes = BUFFER_EMPTY;
     enum status status;
 
-    assert_int_equal(command_feature_level(&command), FEATURE_LEVEL_ORDERED_KEYS);
     command_encode(&command, &bytes);
     status = command_decode(buffer_slice(&bytes), &command, NULL);
     if (status == STATUS_OK) {
@@ -255,6 +286,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_request_from_before_the_upgrade_is_not_executed_again),
+        TEST(an_anonymous_key_from_before_the_upgrade_is_still_found),
         TEST(a_node_that_has_not_seen_the_upgrade_executes_nothing_twice),
         TEST(two_tokens_with_one_key_get_their_own_answers),
         TEST(answers_are_stored_in_the_order_of_their_keys),

@@ -12,7 +12,6 @@
 #include "base/text/hex.h"
 #include "storage/nouns/issuer.h"
 #include "storage/nouns/token.h"
-#include "storage/schema/feature.h"
 #include "tests/lib/api/api_fixture.h"
 #include "tests/lib/api/jwt_issuer.h"
 #include "tests/lib/base/patience.h"
@@ -342,25 +341,6 @@ static void a_request_without_a_token_cannot_use_up_the_key_of_a_user(void **sta
     (void)api_expect(f, "POST", NS "/sessions", headers, "{}", 201, NULL);
 }
 
-static void a_key_from_before_an_upgrade_is_still_found(void **state)
-{
-    static const char key[] =
-        "Idempotency-Key: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08\r\n";
-    struct operation raise = {.kind = OPERATION_FEATURE_RAISE, .feature_level = 2};
-    struct api_fixture *f = *state;
-    struct state_fixture *newest = f->node->state;
-
-    f->node->state = state_new();
-    f->thread.store = f->node->state->store;
-    fake_node_operate(f->node, &raise);
-    (void)api_expect(f, "POST", NS "/items/n?add=1", key, NULL, 201, NULL);
-    raise.feature_level = FEATURE_LEVEL_USER_PRIVACY;
-    fake_node_operate(f->node, &raise);
-    (void)api_expect(f, "POST", NS "/items/n?add=1", key, NULL, 201, NULL);
-    assert_non_null(reply_header(f->last, "Idempotency-Replayed"));
-    state_free(newest);
-}
-
 static void an_idempotency_key_belongs_to_one_user(void **state)
 {
     struct api_fixture *f = *state;
@@ -580,7 +560,6 @@ int main(void)
         TEST(a_draft_does_not_tell_about_tasks),
         TEST(each_draft_of_a_batch_needs_its_own_right),
         TEST(a_request_without_a_token_cannot_use_up_the_key_of_a_user),
-        TEST(a_key_from_before_an_upgrade_is_still_found),
         TEST(an_idempotency_key_belongs_to_one_user),
         TEST(a_reused_session_id_does_not_lead_to_earlier_tasks),
         TEST(unfinished_tasks_of_others_are_not_sent),

@@ -126,7 +126,6 @@ static void below_level_3_a_deletion_is_audited_but_not_stored(void **state)
     struct state_fixture *newest = f->node->state;
 
     f->node->state = state_new();
-    f->node->status.feature_level = 2;
     f->thread.store = f->node->state->store;
     fake_node_operate(f->node, &raise);
     (void)api_expect(f, "PUT", NS "/sessions/s", "", "{}", 201, NULL);

@@ -39,7 +39,6 @@ static int teardown(void **state)
 
 static void raise_level(struct api_fixture *f, unsigned level)
 {
-    f->node->status.feature_level = level;
     fake_node_operate(f->node, &(struct operation){.kind = OPERATION_FEATURE_RAISE,
                                                    .feature_level = (uint8_t)level});
 }

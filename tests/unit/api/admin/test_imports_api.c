@@ -72,8 +72,6 @@ static void a_bad_beginning_is_refused_with_its_field(void **state)
         api_refuses(f, "POST", SHOP "/import", "", cases[i][0], "invalid-field", cases[i][1]);
     }
     api_refuses(f, "POST", SHOP "/import", "", IMPORT_BODY("merge"), "namespace-not-found", NULL);
-    f->node->status.feature_level = 2;
-    api_refuses(f, "POST", SHOP "/import", "", IMPORT_BODY("create"), "not-ready", NULL);
 }
 
 static void a_bad_line_is_named_and_its_batch_changes_nothing(void **state)

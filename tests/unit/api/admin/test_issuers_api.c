@@ -7,7 +7,6 @@
 
 #include <cmocka.h>
 
-#include "storage/schema/feature.h"
 #include "tests/lib/api/api_fixture.h"
 
 #define USERS "/v1/issuers/users"
@@ -113,36 +112,22 @@ static unsigned set_audiences(struct api_fixture *f, unsigned n)
     return status;
 }
 
-static void several_audiences_have_a_limit_and_need_their_feature_level(void **state)
+static void several_audiences_have_a_limit(void **state)
 {
     struct api_fixture *f = *state;
 
     (void)api_expect(f, "PUT", USERS, "", WHOLE, 201, NULL);
     assert_int_equal(set_audiences(f, LIMIT_ISSUER_AUDIENCES), 200);
     assert_int_equal(set_audiences(f, LIMIT_ISSUER_AUDIENCES + 1), 400);
-
-    f->node->status.feature_level = FEATURE_LEVEL_AUDIENCES - 1;
-    f->thread.status_expires_ms = 0;
-    assert_int_equal(set_audiences(f, 1), 200);
-    assert_int_equal(set_audiences(f, 2), 503);
-    (void)api_expect(f, "PATCH", USERS, "", "{\"audience_claim\":\"aud\"}", 200, NULL);
-    (void)api_expect(f, "PATCH", USERS, "", "{\"audience_claim\":\"azp\"}", 503, NULL);
-    (void)api_expect(f, "PATCH", USERS, "", "{\"keys_url\":null}", 200, NULL);
-    (void)api_expect(f, "PATCH", USERS, "", "{" URL "}", 503, NULL);
 }
 
-static void read_own_needs_its_feature_level(void **state)
+static void an_issuer_can_grant_read_own(void **state)
 {
     static const char rights[] = "{\"rights\":[\"monitor\",\"read-own:shop\"]}";
     struct api_fixture *f = *state;
 
     (void)api_expect(f, "PUT", USERS, "", WHOLE, 201, NULL);
     (void)api_expect(f, "PATCH", USERS, "", rights, 200, "read-own:shop");
-
-    f->node->status.feature_level = FEATURE_LEVEL_READ_OWN - 1;
-    f->thread.status_expires_ms = 0;
-    (void)api_expect(f, "PATCH", USERS, "", rights, 503, "not-ready");
-    (void)api_expect(f, "PATCH", USERS, "", "{\"rights\":[\"own:read-own\"]}", 200, NULL);
 }
 
 static void issuers_are_listed_by_name(void **state)
@@ -242,21 +227,13 @@ static void there_is_an_end_to_how_many_there_can_be(void **state)
         strstr(reply_body(f->last), "\"quota\":\"issuers\",\"limit\":256,\"used\":256"));
 }
 
-static void issuers_need_all_members_to_know_them(void **state)
-{
-    struct api_fixture *f = *state;
-
-    f->node->status.feature_level = 1;
-    api_refuses(f, "PUT", USERS, "", WHOLE, "not-ready", NULL);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(an_issuer_is_created_changed_and_deleted, api_setup,
                                         api_teardown),
         cmocka_unit_test_setup_teardown(issuers_are_listed_by_name, api_setup, api_teardown),
-        cmocka_unit_test_setup_teardown(read_own_needs_its_feature_level, api_setup, api_teardown),
+        cmocka_unit_test_setup_teardown(an_issuer_can_grant_read_own, api_setup, api_teardown),
         cmocka_unit_test_setup_teardown(origins_are_kept_as_browsers_send_them, api_setup,
                                         api_teardown),
         cmocka_unit_test_setup_teardown(what_is_no_issuer_is_refused, api_setup, api_teardown),
@@ -264,12 +241,9 @@ int main(void)
                                         api_teardown),
         cmocka_unit_test_setup_teardown(there_is_an_end_to_how_many_there_can_be, api_setup,
                                         api_teardown),
-        cmocka_unit_test_setup_teardown(issuers_need_all_members_to_know_them, api_setup,
-                                        api_teardown),
         cmocka_unit_test_setup_teardown(an_audience_in_a_claim_belongs_to_one_entry, api_setup,
                                         api_teardown),
-        cmocka_unit_test_setup_teardown(several_audiences_have_a_limit_and_need_their_feature_level,
-                                        api_setup, api_teardown),
+        cmocka_unit_test_setup_teardown(several_audiences_have_a_limit, api_setup, api_teardown),
         cmocka_unit_test_setup_teardown(a_keys_url_stays_until_it_or_the_keys_are_replaced,
                                         api_setup, api_teardown),
         cmocka_unit_test_setup_teardown(a_keys_url_must_be_protected_and_short, api_setup,

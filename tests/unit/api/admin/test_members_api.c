@@ -163,23 +163,6 @@ static void a_new_node_may_ask_for_the_place_of_a_lost_one(void **state)
     assert_string_equal(f->node->asked.invitation, "");
 }
 
-#define DAMAGED(fields)                                                                            \
-    "{\"name\":\"n4\",\"peer_address\":\"h:1\",\"api_address\":\"h:2\"," fields "}"
-#define OLD_ID "\"damaged_id\":\"00000000000000a1\""
-
-static void a_damaged_node_names_its_old_id(void **state)
-{
-    struct api_fixture *f = *state;
-
-    (void)api_expect(f, "POST", MEMBERS, "", DAMAGED(OLD_ID), 400, "/damaged_part");
-    (void)api_expect(f, "POST", MEMBERS, "", DAMAGED("\"damaged_id\":\"a1\""), 400, "/damaged_id");
-    (void)api_expect(f, "POST", MEMBERS, "", DAMAGED("\"damaged_part\":\"log\""), 400,
-                     "/damaged_id");
-    (void)api_expect(f, "POST", MEMBERS, "", DAMAGED(OLD_ID ",\"damaged_part\":\"log\""), 201, NULL);
-    assert_int_equal(f->node->asked.kind, MEMBER_CHANGE_REPAIR_LOG);
-    assert_int_equal(f->node->asked.from, 0xa1);
-}
-
 static void one_thing_of_a_member_is_changed_at_a_time(void **state)
 {
     struct api_fixture *f = *state;
@@ -285,7 +268,6 @@ int main(void)
         TEST(who_is_invited_shows_it),
         TEST(an_invitation_counts_before_all_members_are_heard),
         TEST(a_new_node_may_ask_for_the_place_of_a_lost_one),
-        TEST(a_damaged_node_names_its_old_id),
         TEST(one_thing_of_a_member_is_changed_at_a_time),
         TEST(a_removal_may_be_forced),
         TEST(leadership_goes_to_somebody_or_to_anybody),

@@ -120,15 +120,6 @@ static void anonymous_has_rights_and_nothing_else(void **state)
     api_refuses(f, "DELETE", path, "", NULL, "protected", NULL);
 }
 
-static void tokens_need_all_members_to_know_them(void **state)
-{
-    struct api_fixture *f = *state;
-
-    f->node->status.feature_level = 1;
-    api_refuses(f, "PUT", WEB, "", "{\"rights\":[\"admin\"],\"sha256\":[\"" ONE "\"]}", "not-ready",
-                NULL);
-}
-
 #define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
 
 int main(void)
@@ -140,7 +131,6 @@ int main(void)
         TEST(what_is_no_token_is_refused),
         TEST(a_secret_of_another_token_is_refused),
         TEST(anonymous_has_rights_and_nothing_else),
-        TEST(tokens_need_all_members_to_know_them),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -150,9 +150,6 @@ static void a_former_owner_cannot_change_the_tasks_of_the_session(void **state)
     (void)api_expect(f, "POST", NS "/tasks", "Session-Epoch: 4\r\n", tasks, 201, NULL);
     (void)api_expect(f, "POST", NS "/tasks/t/cancel", "Session-Epoch: 3\r\n", "{}", 409, "fenced");
     (void)api_expect(f, "POST", NS "/tasks/t/cancel", "Session-Epoch: 4\r\n", "{}", 200, NULL);
-    f->node->status.feature_level = 2;
-    f->thread.status_expires_ms = 0;
-    (void)api_expect(f, "POST", NS "/tasks", "Session-Epoch: 3\r\n", tasks, 201, NULL);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)

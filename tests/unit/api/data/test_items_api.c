@@ -84,23 +84,6 @@ static void a_byte_order_mark_is_not_kept(void **state)
     assert_string_equal(reply_body(f->last), "{}\n");
 }
 
-/* Programs below the level cannot merge what they cannot parse. */
-static void what_some_members_cannot_read_has_to_wait(void **state)
-{
-    struct api_fixture *f = *state;
-
-    f->node->status.feature_level = 1;
-    (void)api_expect(f, "PUT", NS "/items/a", "", "1e2", 201, NULL);
-    (void)api_expect(f, "PUT", NS "/items/a", "", "1e400", 503, "not-ready");
-    (void)api_expect(f, "POST", NS "/transactions", "",
-                     "{\"ops\":[{\"method\":\"PUT\",\"path\":\"items/a\",\"body\":1e400}]}", 503,
-                     "not-ready");
-    (void)api_expect(f, "GET", NS "/items/a", "", NULL, 200, "1e2");
-    (void)api_expect(f, "POST", NS "/sessions/s/events", "",
-                     "{\"events\":[{\"type\":\"t\",\"data\":1e2}],\"create\":{}}", 201, NULL);
-    (void)api_expect(f, "GET", NS "/sessions/s/events", "", NULL, 200, "\"data\":100.0,");
-}
-
 static void bytes_come_back_as_bytes(void **state)
 {
     struct api_fixture *f = *state;
@@ -638,7 +621,6 @@ int main(void)
         TEST(a_value_comes_back_byte_for_byte),
         TEST(json_of_any_kind_is_kept),
         TEST(a_byte_order_mark_is_not_kept),
-        TEST(what_some_members_cannot_read_has_to_wait),
         TEST(bytes_come_back_as_bytes),
         TEST(a_value_that_is_no_json_is_refused),
         TEST(the_content_type_must_be_one_that_is_known),

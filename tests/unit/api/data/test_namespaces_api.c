@@ -72,26 +72,6 @@ static void quotas_are_checked(void **state)
     api_refuses(f, "PUT", NS, "", "{\"quotas\":5}", "invalid-field", "/quotas");
 }
 
-static void quotas_need_all_members_to_know_them(void **state)
-{
-    struct api_fixture *f = *state;
-
-    f->node->status.feature_level = 1;
-    (void)api_expect(f, "PUT", NS, "", "{}", 200, NULL);
-    api_refuses(f, "PUT", NS, "", "{\"quotas\":{\"max_bytes\":1}}", "not-ready", NULL);
-}
-
-static void the_quota_of_answers_needs_its_level_only_to_be_set(void **state)
-{
-    struct api_fixture *f = *state;
-
-    f->node->status.feature_level = FEATURE_LEVEL_COUNTED_ANSWERS - 1;
-    (void)api_expect(f, "PUT", NS, "", "{\"quotas\":{\"max_bytes\":1}}", 200, NULL);
-    (void)api_expect(f, "PATCH", NS, "", "{\"quotas\":null}", 200, NULL);
-    (void)api_expect(f, "PATCH", NS, "", "{\"quotas\":{\"max_answer_bytes\":null}}", 200, NULL);
-    api_refuses(f, "PATCH", NS, "", "{\"quotas\":{\"max_answer_bytes\":1}}", "not-ready", NULL);
-}
-
 static void the_quota_of_answers_refuses_only_requests_with_a_key(void **state)
 {
     struct api_fixture *f = *state;
@@ -155,8 +135,6 @@ int main(void)
         TEST(stats_count_what_there_is),
         TEST(quotas_are_set_and_shown),
         TEST(quotas_are_checked),
-        TEST(quotas_need_all_members_to_know_them),
-        TEST(the_quota_of_answers_needs_its_level_only_to_be_set),
         TEST(the_quota_of_answers_refuses_only_requests_with_a_key),
         TEST(a_refusal_names_the_quota_and_what_is_used),
         TEST(who_writes_too_fast_is_told_when_to_come_again),

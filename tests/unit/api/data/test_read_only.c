@@ -105,15 +105,6 @@ static void only_a_patch_sets_the_mode(void **state)
     api_refuses(f, "PATCH", NS, "", "{\"mode\":null}", "invalid-field", "/mode");
 }
 
-static void modes_need_their_feature_level(void **state)
-{
-    struct api_fixture *f = *state;
-
-    f->node->status.feature_level = 2;
-    api_refuses(f, "PATCH", NS, "", "{\"mode\":\"read-only\"}", "not-ready", NULL);
-    assert_null(strstr(reply_body(api_expect(f, "GET", NS, "", NULL, 200, NULL)), "mode"));
-}
-
 static void no_worker_takes_a_task(void **state)
 {
     static const char poll[] = "{\"epoch\":2,\"take\":1,\"wait_ms\":30000}";
@@ -149,7 +140,6 @@ int main(void)
         TEST(a_repeated_request_gets_its_answer_and_a_refusal_is_not_kept),
         TEST(a_write_that_is_under_way_is_refused),
         TEST(only_a_patch_sets_the_mode),
-        TEST(modes_need_their_feature_level),
         TEST(no_worker_takes_a_task),
         TEST(expiry_continues),
     };

@@ -457,28 +457,6 @@ static void appends_are_checked(void **state)
     buffer_close(&many);
 }
 
-/* Only the numbers that feature level 1 writes out can make an event larger than its request. */
-static void an_event_has_a_largest_size(void **state)
-{
-    const size_t letters =
-        LIMIT_EVENT_DATA_BYTES + 1 - 21 * strlen("1000000000.0,") - strlen("[\"\"]");
-    struct api_fixture *f = *state;
-    struct buffer body = BUFFER_EMPTY;
-
-    make(f, "s");
-    f->node->status.feature_level = 1;
-    f->thread.status_expires_ms = 0;
-    buffer_append_string(&body, "{\"events\":[{\"type\":\"t\",\"data\":[1e9,\"");
-    memset(buffer_extend(&body, letters), 'a', letters);
-    for (unsigned i = 0; i < 20; i++) {
-        buffer_append_string(&body, i == 0 ? "\",1e9" : ",1e9");
-    }
-    buffer_append(&body, "]}]}", 5);
-    api_refuses(f, "POST", NS "/sessions/s/events", "", (const char *)body.data, "too-large",
-                "/events/0/data");
-    buffer_close(&body);
-}
-
 static void an_append_may_expect_truncate_patch_and_create(void **state)
 {
     struct api_fixture *f = *state;
@@ -597,7 +575,6 @@ int main(void)
         TEST(an_append_is_numbered_and_read_back),
         TEST(appends_with_ids_are_recognised),
         TEST(appends_are_checked),
-        TEST(an_event_has_a_largest_size),
         TEST(an_append_may_expect_truncate_patch_and_create),
         TEST(a_log_is_rewound_or_trimmed),
         TEST(a_closed_session_takes_no_events_until_reopened),

@@ -8,8 +8,8 @@
 #include <zstd.h>
 
 #include "api/dispatch/event_compressor.h"
-#include "storage/schema/feature.h"
 #include "tests/lib/api/api_fixture.h"
+#include "tests/lib/api/plain_events.h"
 
 #define SESSION NS "/sessions/s"
 #define EVENTS  SESSION "/events"
@@ -55,14 +55,8 @@ static int setup(void **state)
 
     f->node->look = on_command;
     n_compressed = 0;
+    plain_events_set(false);
     return result;
-}
-
-/* The level that the api thread sees. The state stays at the highest one. */
-static void show_level(struct api_fixture *f, unsigned level)
-{
-    f->node->status.feature_level = level;
-    f->thread.status_expires_ms = 0;
 }
 
 /* A JSON string of @size bytes in which no two places look the same, with a NUL after it. */
@@ -184,15 +178,6 @@ static void data_that_shrinks_by_less_than_an_eighth_stays_plain(void **state)
     assert_true(has_met[0] && has_met[1]);
     arena_close(&arena);
     event_compressor_close(&compressor);
-}
-
-static void nothing_is_compressed_at_the_level_before(void **state)
-{
-    struct api_fixture *f = *state;
-
-    show_level(f, FEATURE_LEVEL_COMPRESSED_EVENTS - 1);
-    append_text(f, "a", 2000, 201, NULL);
-    assert_int_equal(n_compressed, 0);
 }
 
 static void events_of_a_transaction_are_compressed(void **state)
@@ -323,10 +308,10 @@ static void a_repeated_append_is_a_duplicate_in_either_form(void **state)
     for (unsigned first = 0; first < 2; first++) {
         const char id[] = {(char)('a' + first), 0};
 
-        show_level(f, FEATURE_LEVEL_COMPRESSED_EVENTS - first);
+        plain_events_set(first == 1);
         append_text(f, id, 2000, 201, NULL);
         for (unsigned second = 0; second < 2; second++) {
-            show_level(f, FEATURE_LEVEL_COMPRESSED_EVENTS - second);
+            plain_events_set(second == 1);
             append_text(f, id, 2000, 200, "\"duplicate\":true");
             append_text(f, id, 2001, 409, "event-id-reused");
         }
@@ -339,12 +324,13 @@ static void an_append_whose_numbers_were_rewritten_is_a_duplicate(void **state)
     struct api_fixture *f = *state;
     struct buffer data = BUFFER_EMPTY;
 
-    buffer_append_format(&data, "[1.50,\"%2000s\"]", "");
-    show_level(f, FEATURE_LEVEL_FIRST);
+    buffer_append_format(&data, "[1.5,\"%2000s\"]", ""); /* As level 1 stored 1.50. */
+    plain_events_set(true);
     append(f, "a", &data, 201, NULL);
-    (void)api_expect(f, "GET", EVENTS, "", NULL, 200, "[1.5,");
 
-    show_level(f, FEATURE_LEVEL_COMPRESSED_EVENTS);
+    buffer_clear(&data);
+    buffer_append_format(&data, "[1.50,\"%2000s\"]", "");
+    plain_events_set(false);
     append(f, "a", &data, 200, "\"duplicate\":true");
 
     assert_int_equal(n_compressed, 1);
@@ -394,7 +380,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(data_is_compressed_from_513_bytes_on),
         cmocka_unit_test(data_that_shrinks_by_less_than_an_eighth_stays_plain),
-        TEST(nothing_is_compressed_at_the_level_before),
         TEST(events_of_a_transaction_are_compressed),
         TEST(a_command_that_is_too_large_with_plain_data_is_refused),
         TEST(lists_and_streams_return_the_same_bytes),

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "storage/schema/old_levels.h"
 #include "storage/state/execution.h"
 #include "tests/lib/api/api_fixture.h"
 #include "tests/lib/storage/state.h"

@@ -1,6 +1,5 @@
 #include "api/render/render.h"
 #include "api/http/response.h"
-#include "storage/schema/feature.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -89,7 +88,7 @@ static void a_row_that_is_damaged_is_not_rendered(void **state)
 
     for (enum row_kind kind = ROW_SESSION; kind < ROW_KINDS; kind++) {
         result.row_kind = kind;
-        assert_false(render_row(&text, &result, FEATURE_LEVEL, 0));
+        assert_false(render_row(&text, &result, 0));
     }
     buffer_close(&text);
 }

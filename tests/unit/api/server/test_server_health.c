@@ -81,14 +81,14 @@ static void a_cluster_time_that_is_not_that_of_the_clocks_is_a_warning(void **st
     client_send(fd, "GET /readyz HTTP/1.1\r\n" HOST "\r\n");
     assert_int_equal(client_answer(fd, &answers), 200);
     assert_true(slice_equals_string(answers.body, "{\"ready\":true}\n"));
-    atomic_store(&fake_cluster.clock_offset_ms, -10001);
+    atomic_store(&fake_cluster.clock_offset_ms, 10001);
     client_send(fd, "GET /readyz HTTP/1.1\r\n" HOST "\r\n");
     assert_int_equal(client_answer(fd, &answers), 200);
     assert_true(answers_body_has(&answers, "{\"ready\":true,\"warnings\":[\"clock-offset\"],"));
-    assert_true(answers_body_has(&answers, "behind the clocks"));
+    assert_true(answers_body_has(&answers, "ahead of the clocks"));
     client_send(fd, "GET /metrics HTTP/1.1\r\n" HOST "\r\n");
     assert_int_equal(client_answer(fd, &answers), 200);
-    assert_true(answers_body_has(&answers, "\nholdfast_clock_offset_seconds -10.001\n"));
+    assert_true(answers_body_has(&answers, "\nholdfast_clock_offset_seconds 10.001\n"));
     client_close(fd, &answers);
     server_stop(server);
 }

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "storage/nouns/token.h"
+#include "storage/schema/feature.h"
 #include "storage/state/change.h"
 #include "tests/lib/api/api_fixture.h"
 

@@ -7,8 +7,8 @@
 #include <cmocka.h>
 
 #include "storage/kv/record.h"
-#include "storage/schema/feature.h"
 #include "tests/lib/api/api_fixture.h"
+#include "tests/lib/api/plain_events.h"
 
 #define SESSION NS "/sessions/s"
 #define EVENTS  SESSION "/events"
@@ -84,20 +84,6 @@ static void an_event_can_fill_a_request_and_a_page(void **state)
     assert_null(strstr(reply_body(f->last), "\"seq\":2"));
     (void)api_expect(f, "GET", EVENTS "?after_seq=1", "", NULL, 200, "\"next_cursor\":\"");
     assert_true(has_data(&f->last->body, MOST, "a"));
-}
-
-static void a_large_event_needs_its_feature_level(void **state)
-{
-    struct api_fixture *f = *state;
-
-    f->node->status.feature_level = FEATURE_LEVEL_LARGE_EVENTS - 1;
-    f->thread.status_expires_ms = 0;
-    append(f, FEATURE_SMALL_EVENT_BYTES - 2, 201, NULL);
-    append(f, FEATURE_SMALL_EVENT_BYTES - 1, 503, "not-ready");
-
-    f->node->status.feature_level = FEATURE_LEVEL_LARGE_EVENTS;
-    f->thread.status_expires_ms = 0;
-    append(f, FEATURE_SMALL_EVENT_BYTES - 1, 201, "\"first_seq\":2,");
 }
 
 static void a_large_event_is_recognized_by_its_id(void **state)
@@ -265,26 +251,25 @@ static void a_frame_does_not_end_if_its_record_fails_the_second_check(void **sta
     is_large_damaged = false;
 }
 
-/* The api thread has not seen the feature level rise, so it stores large records. */
+static int setup(void **state)
+{
+    plain_events_set(false);
+    return api_setup(state);
+}
+
 static int setup_without_compression(void **state)
 {
-    int result = api_setup(state);
-    struct api_fixture *f = *state;
-
-    f->thread.status = f->node->status;
-    f->thread.status.feature_level = FEATURE_LEVEL_COMPRESSED_EVENTS - 1;
-    f->thread.status_expires_ms = UINT64_MAX;
-    return result;
+    plain_events_set(true);
+    return api_setup(state);
 }
 
 int main(void)
 {
-#define TEST(name)  cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
+#define TEST(name)  cmocka_unit_test_setup_teardown(name, setup, api_teardown)
 #define PLAIN(name) cmocka_unit_test_setup_teardown(name, setup_without_compression, api_teardown)
 #define BOTH(name)  TEST(name), PLAIN(name)
     const struct CMUnitTest tests[] = {
         BOTH(an_event_can_fill_a_request_and_a_page),
-        TEST(a_large_event_needs_its_feature_level),
         BOTH(a_large_event_is_recognized_by_its_id),
         BOTH(a_transaction_appends_and_reads_large_events),
         BOTH(a_large_event_counts_for_the_quota),

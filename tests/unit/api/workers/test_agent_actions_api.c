@@ -10,7 +10,6 @@
 #include <cmocka.h>
 
 #include "api/render/render_waiting.h"
-#include "storage/schema/feature.h"
 #include "tests/lib/api/api_fixture.h"
 #include "tests/lib/storage/task_fixture.h"
 
@@ -73,24 +72,15 @@ static void the_settings_stay_after_a_put_without_them(void **state)
     api_refuses(f, "PATCH", AGENT, "", "{\"manual\":1}", "invalid-field", "/manual");
 }
 
-static void level_2_refuses_what_is_new_and_retries_as_before(void **state)
+static void a_retry_without_a_filter_retries_all_failed_tasks(void **state)
 {
     struct api_fixture *f = *state;
 
     fail_two(f);
-    f->node->status.feature_level = 2;
-    f->thread.status_expires_ms = 0;
-    (void)api_expect(f, "PATCH", AGENT, "", "{\"max_starts_per_minute\":1}", 503, "not-ready");
-    (void)api_expect(f, "PATCH", AGENT, "", "{\"manual\":false}", 503, "not-ready");
-    (void)api_expect(f, "PATCH", AGENT, "", "{\"max_running\":2}", 200, NULL);
-    assert_null(strstr(reply_body(f->last), "manual"));
-    post(f, AGENT "/retry", "{" LATEST "}", 503, "not-ready");
-    post(f, AGENT "/cancel", "{" LATEST "}", 503, "not-ready");
-    post(f, AGENT "/purge", "{\"status\":\"failed\"," LATEST "}", 503, "not-ready");
-    post(f, TASKS "/t/retry", "{\"now\":true}", 503, "not-ready");
-    post(f, TASKS "/t/retry", "{\"now\":false}", 200, "\"status\":\"queued\"");
+    post(f, AGENT "/retry", "{ }", 200, "{\"retried\":2,\"more\":false}");
+    post(f, TASKS, "{\"tasks\":[{\"id\":\"v\",\"agent_id\":\"a\"}]}", 201, NULL);
+    post(f, TASKS "/v/fail", "{\"epoch\":0,\"retry\":false}", 200, NULL);
     post(f, AGENT "/retry", NULL, 200, "{\"retried\":1,\"more\":false}");
-    post(f, AGENT "/retry", "anything", 200, "{\"retried\":0,\"more\":false}");
 }
 
 static void a_task_shows_its_attempts_and_can_skip_its_backoff(void **state)
@@ -135,6 +125,9 @@ static void a_wrong_request_changes_nothing(void **state)
     fail_two(f);
     post(f, AGENT "/retry", "{\"error_type\":\"e\"", 400, NULL);
     post(f, AGENT "/retry", "{\"error_types\":[\"e\"]}", 400, "error_types");
+    post(f, AGENT "/retry", "{\"errorType\":\"e\"}", 400, "errorType");
+    post(f, AGENT "/retry", "[\"t\"]", 400, "must be a JSON object");
+    post(f, AGENT "/retry", "anything", 400, NULL);
     api_refuses(f, "POST", AGENT "/retry", "", "{\"error_type\":1}", "invalid-field",
                 "/error_type");
     api_refuses(f, "POST", AGENT "/retry", "", "{\"cursor\":\"x\"}", "invalid-field", "/cursor");
@@ -185,49 +178,18 @@ static void a_retry_stops_at_the_quota_and_a_purge_works_when_all_is_full(void *
     get(f, NS "/stats", "\"bytes\":0,");
 }
 
-static void reads_have_the_new_members_only_from_level_3_on(void **state)
-{
-    static const char *const members[] = {"\"attempts\"", "\"manual\"", "\"max_starts_per_minute\"",
-                                          "\"last_failed_at\""};
-    struct execution_fixture *f = *state;
-    const struct render_scene scene = {&f->view, FIXTURE_NAMESPACE_ID, f->now_ms};
-    const struct task_values values = {0};
-    struct agent_counts counts;
-    struct agent_row agent;
-    struct task_row task;
-
-    create_task(f, task_new("t"));
-    task = task_row_of(f, "t");
-    assert_int_equal(look_agent(&f->view, FIXTURE_NAMESPACE_ID, task.agent_id, &agent, &counts),
-                     STATUS_OK);
-    for (unsigned level = 2; level <= 3; level++) {
-        struct buffer text = BUFFER_EMPTY;
-
-        assert_int_equal(feature_level_write(f->execution.txn, level), STATUS_OK);
-        assert_int_equal(render_read_task(&text, &scene, &task, &values), STATUS_OK);
-        assert_int_equal(render_read_agent(&text, &scene, &agent, &counts), STATUS_OK);
-        buffer_append_byte(&text, 0);
-        for (size_t i = 0; i < sizeof members / sizeof *members; i++) {
-            assert_int_equal(strstr((const char *)text.data, members[i]) != NULL, level == 3);
-        }
-        buffer_close(&text);
-    }
-}
-
 #define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(the_settings_stay_after_a_put_without_them),
-        TEST(level_2_refuses_what_is_new_and_retries_as_before),
+        TEST(a_retry_without_a_filter_retries_all_failed_tasks),
         TEST(a_task_shows_its_attempts_and_can_skip_its_backoff),
         TEST(null_selects_the_failures_without_a_type),
         TEST(a_wrong_request_changes_nothing),
         TEST(a_cursor_continues_only_its_own_request),
         TEST(a_retry_stops_at_the_quota_and_a_purge_works_when_all_is_full),
-        cmocka_unit_test_setup_teardown(reads_have_the_new_members_only_from_level_3_on,
-                                        execution_fixture_setup, execution_fixture_teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

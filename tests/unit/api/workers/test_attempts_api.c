@@ -21,7 +21,7 @@ static void post(struct api_fixture *f, const char *target, const char *body, un
     (void)api_expect(f, "POST", target, "", body, status, text);
 }
 
-static void the_longest_backoff_needs_level_3_and_is_not_below_the_first(void **state)
+static void the_longest_backoff_is_not_below_the_first(void **state)
 {
     static const char task[] =
         "{\"tasks\":[{\"id\":\"t\",\"agent_id\":\"a\",\"max_backoff_ms\":1}]}";
@@ -40,8 +40,6 @@ static void the_longest_backoff_needs_level_3_and_is_not_below_the_first(void **
                      "\"when_busy\":\"reject\",\"max_backoff_ms\":7000}}",
                      201, "\"max_backoff_ms\":7000,");
     post(f, TASKS, task, 201, NULL);
-    f->node->status.feature_level = 2;
-    post(f, TASKS, task, 503, "not-ready");
 }
 
 static void blocks_says_whether_its_task_is_unknown_or_may_have_started(void **state)
@@ -269,7 +267,7 @@ static void a_waiting_poll_hears_that_its_namespace_is_deleted(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(the_longest_backoff_needs_level_3_and_is_not_below_the_first),
+        TEST(the_longest_backoff_is_not_below_the_first),
         TEST(blocks_says_whether_its_task_is_unknown_or_may_have_started),
         TEST(a_worker_that_was_lost_in_the_last_attempt_is_told_so),
         TEST(a_late_worker_is_told_of_the_timeout_and_then_of_its_successor),

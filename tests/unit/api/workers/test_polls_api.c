@@ -180,7 +180,7 @@ static void an_instance_adopts_no_more_tasks_than_the_limit(void **state)
     }
 }
 
-static void a_poll_takes_many_tasks_only_if_all_members_can_execute_that(void **state)
+static void a_poll_takes_up_to_256_tasks(void **state)
 {
     struct api_fixture *f = *state;
     char body[128];
@@ -190,12 +190,6 @@ static void a_poll_takes_many_tasks_only_if_all_members_can_execute_that(void **
         (void)snprintf(body, sizeof body, "{\"tasks\":[{\"id\":\"t%u\",\"agent_id\":\"a\"}]}", i);
         (void)api_expect(f, "POST", NS "/tasks", "", body, 201, NULL);
     }
-    f->node->status.feature_level = 3;
-    f->thread.status_expires_ms = 0;
-    (void)api_expect(f, "POST", POLL, "", "{\"epoch\":2,\"take\":33}", 200, "\"t32\"");
-    assert_null(strstr(reply_body(f->last), "\"t33\""));
-    f->node->status.feature_level = 4;
-    f->thread.status_expires_ms = 0;
     (void)api_expect(f, "POST", POLL, "", "{\"epoch\":2,\"take\":256}", 200, "\"t256\"");
     assert_null(strstr(reply_body(f->last), "\"t257\""));
 }
@@ -213,7 +207,7 @@ int main(void)
         TEST(a_cancel_among_many_changes_reaches_a_waiting_poll),
         TEST(the_end_of_its_instance_among_many_changes_reaches_a_waiting_poll),
         TEST(an_instance_adopts_no_more_tasks_than_the_limit),
-        TEST(a_poll_takes_many_tasks_only_if_all_members_can_execute_that),
+        TEST(a_poll_takes_up_to_256_tasks),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -96,33 +96,42 @@ static void the_row_has_warnings(void **state)
     (void)api_expect(f, "GET", NS "/schedules", "", NULL, 200, "\"warnings\":[\"the step of");
 }
 
-static void earlier_programs_get_only_what_they_can_evaluate(void **state)
+static void a_time_zone_is_stored_in_its_usual_spelling(void **state)
 {
     struct api_fixture *f = *state;
 
-    f->node->status.feature_level = FEATURE_LEVEL_EXTENDED_CRON - 1;
     expect_put(f, "\"cron\":\"CRON_TZ=asia/tokyo 0 9 * * *\"", 201,
                "\"cron\":\"0 9 * * *\",\"time_zone\":\"Asia/Tokyo\"");
     expect_put(f, "\"cron\":\"@daily\",\"time_zone\":\"utc\"", 200, "\"time_zone\":\"UTC\"");
-    expect_put(f, "\"cron\":\"0 9 L * *\"", 503, NULL);
-    (void)api_expect(f, "PATCH", SCHEDULE, "", "{\"time_zone\":\"+02:00\"}", 503, NULL);
-
-    f->node->status.feature_level = FEATURE_LEVEL_EXTENDED_CRON;
     expect_put(f, "\"cron\":\"0 9 L * *\",\"time_zone\":\"UTC+2\"", 200, "\"+02:00\"");
 }
 
-static void an_upgrade_is_advised_only_if_a_member_needs_one(void **state)
+static void a_new_interval_needs_a_unit_for_each_number(void **state)
+{
+    struct api_fixture *f = *state;
+
+    expect_put(f, "\"cron\":\"@every 1h30\"", 400, "as in @every 1h30m");
+    expect_put(f, "\"cron\":\"@every 1h30m\"", 201, NULL);
+    api_refuses(f, "PATCH", SCHEDULE, "", "{\"cron\":\"@every 1h30\"}", "invalid-field", "/cron");
+}
+
+static void a_write_that_the_level_does_not_allow_names_the_cause(void **state)
 {
     struct api_fixture *f = *state;
     struct node_status *status = &f->node->status;
 
-    status->feature_level = FEATURE_LEVEL_FIRST;
+    status->feature_level = FEATURE_LEVEL_BASE - 1;
+    expect_put(f, "\"cron\":\"@daily\"", 503, "has not reached feature level 7 yet");
+
+    f->node->outcome = STATUS_UNSUPPORTED; /* As for a command of a level above the base. */
+    status->feature_level = FEATURE_LEVEL_BASE;
     status->causes = NODE_CAUSE_BEHIND;
     status->n_members = 2;
     status->members[0] = (struct node_member){.name = "n1", .feature_level = FEATURE_LEVEL};
     status->members[1] = (struct node_member){.name = "n2"};
+    f->thread.status_expires_ms = 0;
     expect_put(f, "\"cron\":\"@daily\"", 503, "has not enabled this request yet");
-    status->members[1].feature_level = FEATURE_LEVEL_FIRST;
+    status->members[1].feature_level = FEATURE_LEVEL_BASE;
     expect_put(f, "\"cron\":\"@daily\"", 503, "upgrade the remaining members, such as n2");
 }
 
@@ -136,8 +145,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_is_no_schedule_is_refused, api_setup, api_teardown),
         TEST(only_paused_false_ends_a_pause),
         TEST(the_row_has_warnings),
-        TEST(earlier_programs_get_only_what_they_can_evaluate),
-        TEST(an_upgrade_is_advised_only_if_a_member_needs_one),
+        TEST(a_time_zone_is_stored_in_its_usual_spelling),
+        TEST(a_new_interval_needs_a_unit_for_each_number),
+        TEST(a_write_that_the_level_does_not_allow_names_the_cause),
     };
 
     return cmocka_run_group_tests_name("schedules_api", tests, NULL, NULL);

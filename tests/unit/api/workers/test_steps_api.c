@@ -259,8 +259,6 @@ static void invalid_records_store_nothing(void **state)
     call(f, "POST", "/tasks/t/signal", expand("{'name':'*'}", 128), 201, "");
     call(f, "POST", "/tasks/t/signal", expand("{'name':'w','value':'*'}", LIMIT_TASK_BYTES - 2),
          201, "");
-    f->node->status.feature_level = 3;
-    post(f, "/tasks/t/signal", "{'name':'x'}", 503, "not-ready");
 }
 
 static void a_full_task_still_takes_the_signal_of_its_wait(void **state)
@@ -312,7 +310,7 @@ static void the_storage_quota_does_not_keep_a_task_from_waiting(void **state)
     get(f, "/tasks/t", "'suspended_on':'w'");
 }
 
-static void children_have_no_lane_and_need_level_5(void **state)
+static void children_have_no_lane(void **state)
 {
     struct api_fixture *f = start(state);
     const char *child = "{'tasks':[{'id':'c','agent_id':'b','parent':'t','session_id':'s'}]}";
@@ -323,12 +321,6 @@ static void children_have_no_lane_and_need_level_5(void **state)
          "'/tasks/0/blocks'");
     post(f, "/tasks", "{'tasks':[{'agent_id':'b','parent':'x'}]}", 400,
          "named in parent does not exist");
-    f->node->status.feature_level = 4;
-    post(f, "/tasks", child, 503, "not-ready");
-    post(f, "/tasks/t/suspend", "{'epoch':$,'name':'w','timeout_ms':9,'children':true}", 503,
-         "not-ready");
-
-    f->node->status.feature_level = 5;
     post(f, "/tasks", child, 201, "'lane':null");
     get(f, "/tasks?parent=t", "{'items':[{'id':'c'");
     get(f, "/tasks?parent=c", "{'items':[]");
@@ -348,7 +340,7 @@ int main(void)
         TEST(only_the_first_signal_of_its_wait_wakes_a_task),
         TEST(a_deadline_never_moves_and_its_timeout_is_stored),
         TEST(a_task_with_a_record_keeps_its_lane_and_is_never_replaced),
-        TEST(children_have_no_lane_and_need_level_5),
+        TEST(children_have_no_lane),
         TEST(invalid_records_store_nothing),
         TEST(a_full_task_still_takes_the_signal_of_its_wait),
         TEST(large_steps_are_limited_and_an_erasure_waits_for_their_purge),

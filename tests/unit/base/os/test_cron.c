@@ -179,7 +179,6 @@ static bool are_the_same(const struct cron *a, const struct cron *b)
            a->weekdays == b->weekdays && a->has_years == b->has_years;
 }
 
-/* Only the second of each pair can be read by earlier programs. */
 static void other_dialects_mean_the_same(void **state)
 {
     static const char *const pairs[][2] = {
@@ -213,9 +212,29 @@ static void other_dialects_mean_the_same(void **state)
         struct cron extended = parse(pairs[i][0]);
         struct cron plain = parse(pairs[i][1]);
 
-        if (!are_the_same(&extended, &plain) || !extended.is_extended || plain.is_extended) {
+        if (!are_the_same(&extended, &plain)) {
             fail_msg("\"%s\" and \"%s\"", pairs[i][0], pairs[i][1]);
         }
+    }
+}
+
+static void only_a_plain_interval_may_end_without_a_unit(void **state)
+{
+    static const char *const refused[] = {"@every 30",   "@every 1h 30",  "@every 1H30",
+                                          "@every 1d12", "@every 1.5h30", "@every 1h30.5"};
+    struct cron cron = parse("@every 1h30");
+
+    (void)state;
+    assert_true(cron.lacks_unit);
+    assert_int_equal(cron.every_ms, 3600000);
+    assert_false(parse("@every 1h30m").lacks_unit);
+    for (size_t i = 0; i < sizeof refused / sizeof *refused; i++) {
+        struct error error;
+
+        assert_int_equal(
+            cron_parse(slice_of_string(refused[i]), slice_of_string("s"), &cron, &error),
+            STATUS_INVALID);
+        assert_string_equal(error.text, CRON_UNIT_MISSING);
     }
 }
 
@@ -239,7 +258,6 @@ static void days_may_depend_on_the_month(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        assert_true(parse(cases[i][0]).is_extended);
         expect(cases[i][0], "UTC", "2026-01-01T00:00:00Z", cases[i][1]);
     }
 }
@@ -423,6 +441,7 @@ int main(void)
         cmocka_unit_test(a_time_that_is_far_or_never_comes_takes_few_steps),
         cmocka_unit_test(what_is_no_schedule_is_refused),
         cmocka_unit_test(other_dialects_mean_the_same),
+        cmocka_unit_test(only_a_plain_interval_may_end_without_a_unit),
         cmocka_unit_test(days_may_depend_on_the_month),
         cmocka_unit_test(seconds_and_years_count),
         cmocka_unit_test(h_spreads_schedules_by_their_names),

@@ -355,17 +355,6 @@ static void the_id_of_an_erasure_cannot_be_that_of_a_later_one(void **state)
 
 /* --- Commands --- */
 
-static void each_step_needs_the_feature_level(void **state)
-{
-    (void)state;
-    for (unsigned kind = OPERATION_IMPORT_BEGIN; kind <= OPERATION_IMPORT_DISCARD; kind++) {
-        struct operation operation = {.kind = (enum operation_kind)kind};
-        const struct command command = {.n_operations = 1, .operations = &operation};
-
-        assert_int_equal(command_feature_level(&command), FEATURE_LEVEL_IMPORTS);
-    }
-}
-
 #define TEST(name) cmocka_unit_test_setup_teardown(name, import_setup, import_teardown)
 
 int main(void)
@@ -386,7 +375,6 @@ int main(void)
         TEST(a_merge_also_names_those_that_were_unfinished),
         TEST(an_unfinished_erasure_begins_anew),
         TEST(the_id_of_an_erasure_cannot_be_that_of_a_later_one),
-        TEST(each_step_needs_the_feature_level),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

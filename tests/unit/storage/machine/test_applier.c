@@ -14,6 +14,7 @@
 #include <cmocka.h>
 
 #include "storage/machine/applier.h"
+#include "storage/schema/feature.h"
 #include "tests/lib/base/deadline.h"
 #include "tests/lib/base/patience.h"
 #include "tests/lib/storage/state.h"

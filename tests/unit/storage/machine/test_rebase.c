@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "storage/machine/rebase.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/schema/old_levels.h"
 #include "storage/state/change.h"

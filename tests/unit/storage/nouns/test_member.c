@@ -231,11 +231,8 @@ static void only_the_last_temporary_members_are_remembered(void **state)
 {
     const uint64_t first = 1000; /* The ids fall, so that their order is not that of the keys. */
     struct state_fixture *f = *state;
-    struct operation raise = {.kind = OPERATION_FEATURE_RAISE,
-                              .feature_level = FEATURE_LEVEL_TEMPORARY};
-    struct operation add = temporary(OPERATION_MEMBER_ADD, 1);
+    struct operation raise = {.kind = OPERATION_FEATURE_RAISE, .feature_level = 3};
 
-    assert_int_equal(operation_feature_level(&add), FEATURE_LEVEL_TEMPORARY);
     assert_int_equal(operate(f, raise), OUTCOME_OK);
     assert_int_equal(operate(f, member(OPERATION_MEMBER_REMOVE, 1, "n1")), OUTCOME_OK);
     for (uint64_t i = 0; i <= LIMIT_REMOVED_TEMPORARY; i++) {

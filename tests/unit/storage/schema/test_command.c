@@ -8,8 +8,6 @@
 #include <cmocka.h>
 
 #include "storage/schema/command.h"
-#include "storage/schema/feature.h"
-#include "storage/schema/old_levels.h"
 
 #define TEXT(literal) slice_of(literal, sizeof(literal) - 1)
 
@@ -380,7 +378,6 @@ static void compressed_events_count_with_their_plain_size(void **state)
     (void)state;
     operation.append.events = two;
     operation.append.n_events = 2;
-    assert_int_equal(operation_feature_level(&operation), FEATURE_LEVEL_COMPRESSED_EVENTS);
     assert_int_equal(try_operation(operation), STATUS_OK);
     two[0].plain_bytes--;
     assert_int_equal(try_operation(operation), STATUS_CORRUPT);
@@ -495,7 +492,7 @@ static void what_a_later_program_wrote_is_unsupported(void **state)
     buffer_close(&bytes);
 }
 
-static void an_epoch_needs_a_later_feature_level(void **state)
+static void an_epoch_is_encoded(void **state)
 {
     struct operation operation = make_operation(OPERATION_SESSION_PATCH);
     struct command command = make_command(&operation);
@@ -503,10 +500,8 @@ static void an_epoch_needs_a_later_feature_level(void **state)
     struct command decoded;
 
     (void)state;
-    assert_int_equal(command_feature_level(&command), FEATURE_LEVEL_FIRST);
     operation.preconditions.has_epoch = true;
     operation.preconditions.epoch = 812;
-    assert_int_equal(command_feature_level(&command), PRECONDITIONS_EPOCH_LEVEL);
 
     command_encode(&command, &bytes);
     assert_int_equal(command_decode(buffer_slice(&bytes), &decoded, NULL), STATUS_OK);
@@ -516,45 +511,32 @@ static void an_epoch_needs_a_later_feature_level(void **state)
     buffer_close(&bytes);
 }
 
-static void what_later_programs_take_needs_their_feature_level(void **state)
+static void an_optional_operation_is_encoded(void **state)
 {
-    struct operation operations[FEATURE_FIRST_OPERATIONS + 1];
+    struct operation operation = make_operation(OPERATION_ITEM_PUT);
+    struct command command = make_command(&operation);
     struct buffer bytes = BUFFER_EMPTY;
-    struct command command;
     struct command decoded;
-    char *large = calloc(1, FEATURE_FIRST_ITEM_BYTES + 1);
 
     (void)state;
-    assert_non_null(large);
-    for (size_t i = 0; i < sizeof operations / sizeof *operations; i++) {
-        operations[i] = make_operation(OPERATION_ITEM_PUT);
-    }
-    command = make_command(operations);
-    command.n_operations = FEATURE_FIRST_OPERATIONS;
-    assert_int_equal(command_feature_level(&command), FEATURE_LEVEL_FIRST);
-    command.n_operations++;
-    assert_int_equal(command_feature_level(&command), FEATURE_LEVEL_LARGE_ITEMS);
-
-    command.n_operations = 1;
-    operations[0].item.value = slice_of(large, FEATURE_FIRST_ITEM_BYTES);
-    assert_int_equal(command_feature_level(&command), FEATURE_LEVEL_FIRST);
-    operations[0].item.value.size++;
-    assert_int_equal(command_feature_level(&command), FEATURE_LEVEL_LARGE_ITEMS);
-
-    operations[0] = make_operation(OPERATION_NAMESPACE_PUT);
-    assert_int_equal(command_feature_level(&command), QUOTA_LEVEL);
-    operations[0].ns.given_quotas = 0;
-    assert_int_equal(command_feature_level(&command), FEATURE_LEVEL_FIRST);
-
-    operations[0] = make_operation(OPERATION_ITEM_PUT);
-    operations[0].is_optional = true;
-    assert_int_equal(command_feature_level(&command), OPERATION_OPTIONAL_LEVEL);
+    operation.is_optional = true;
     command_encode(&command, &bytes);
     assert_int_equal(command_decode(buffer_slice(&bytes), &decoded, NULL), STATUS_OK);
     assert_true(decoded.operations[0].is_optional);
     command_close(&decoded);
     buffer_close(&bytes);
-    free(large);
+}
+
+static void a_command_needs_the_level_of_its_newest_operation(void **state)
+{
+    struct operation operations[] = {make_operation(OPERATION_ITEM_PUT),
+                                     make_operation(OPERATION_TASKS_CREATE)};
+    struct command command = make_command(operations);
+
+    (void)state;
+    assert_int_equal(command_feature_level(&command), 1);
+    command.n_operations = 2;
+    assert_int_equal(command_feature_level(&command), 2);
 }
 
 /* Whatever one byte is changed to, decoding ends well, and what it accepts is canonical. */
@@ -619,8 +601,9 @@ int main(void)
         cmocka_unit_test(operations_stay_in_their_kind_of_namespace),
         cmocka_unit_test(maintenance_is_bounded),
         cmocka_unit_test(what_a_later_program_wrote_is_unsupported),
-        cmocka_unit_test(an_epoch_needs_a_later_feature_level),
-        cmocka_unit_test(what_later_programs_take_needs_their_feature_level),
+        cmocka_unit_test(an_epoch_is_encoded),
+        cmocka_unit_test(an_optional_operation_is_encoded),
+        cmocka_unit_test(a_command_needs_the_level_of_its_newest_operation),
         cmocka_unit_test(a_changed_byte_never_gives_two_encodings_of_one_command),
         cmocka_unit_test(only_what_makes_the_state_grow_adds),
     };

@@ -50,7 +50,7 @@ static void take(struct worker *w, const char *id)
 static void begin(void **state, struct worker *w)
 {
     *w = (struct worker){.f = *state};
-    w->f->execution.feature_level = FEATURE_LEVEL_CHILDREN;
+    w->f->execution.feature_level = 5;
     w->epoch = worker_register(w->f, "i");
     create_task(w->f, task_in_lane("p", "l"));
     take(w, "p");
@@ -71,7 +71,6 @@ static void suspend(struct worker *w)
                                                  .delay_ms = HOUR_MS,
                                                  .waits_for_children = true}};
 
-    assert_int_equal(operation_feature_level(&operation), FEATURE_LEVEL_CHILDREN);
     assert_int_equal(execution_run(w->f, &operation), OUTCOME_OK);
     hands_drop(&w->hands, "p");
 }

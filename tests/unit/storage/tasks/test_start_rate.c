@@ -26,7 +26,7 @@ static uint64_t begin(struct execution_fixture *f, uint64_t per_minute, unsigned
     uint64_t instance;
     char id[32];
 
-    f->execution.feature_level = FEATURE_LEVEL_START_RATE;
+    f->execution.feature_level = 3;
     instance = worker_register(f, "i");
     for (unsigned i = 0; i < n_tasks; i++) {
         (void)snprintf(id, sizeof id, "t%u", i);

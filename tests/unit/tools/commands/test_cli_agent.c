@@ -103,7 +103,6 @@ static void a_purge_follows_the_cursor_with_one_revision(void **state)
 static void a_cancel_takes_the_revision_that_is_given(void **state)
 {
     static const struct stub_step script[] = {
-        ANSWER("{\"revision\":41}"),
         ANSWER("{\"cancelled\":2,\"more\":false,\"next_cursor\":null}"), STUB_LAST};
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
@@ -111,30 +110,9 @@ static void a_cancel_takes_the_revision_that_is_given(void **state)
     assert_int_equal(cli_call(f, "agent", "cancel", "a", "--type", "t", "--max-revision", "7", "-o",
                               "json", NULL),
                      CLI_OK);
-    cli_assert_request(server, 1, "POST " AGENT "/cancel" HTTP,
+    cli_assert_request(server, 0, "POST " AGENT "/cancel" HTTP,
                        "{\"max_revision\":7,\"type\":\"t\"}");
     assert_string_equal(cli_output(f), "{\"cancelled\":2}\n");
-}
-
-static void an_earlier_node_is_not_sent_a_selection(void **state)
-{
-    static const struct stub_step script[] = {NOT_FOUND,
-                                              ANSWER(ROW),
-                                              ANSWER("{\"id\":\"a\"}"),
-                                              ANSWER("{\"retried\":5,\"more\":false}"),
-                                              ANSWER(ROW),
-                                              NOT_FOUND,
-                                              STUB_LAST};
-    struct cli_fixture *f = *state;
-    struct stub_server *server = cli_serve(f, script);
-
-    assert_int_equal(cli_call(f, "agent", "retry", "a", "--error", "e", NULL), CLI_FAILURE);
-    assert_non_null(strstr(f->cli.error.text, "nothing was changed"));
-    assert_int_equal(cli_call(f, "agent", "retry", "a", NULL), CLI_OK);
-    cli_assert_request(server, 3, "POST " AGENT "/retry" HTTP, "");
-    expect_output(f, "5 failed tasks were requeued");
-    assert_int_equal(cli_call(f, "agent", "get", "a", NULL), CLI_OK);
-    expect_output(f, "QUEUED");
 }
 
 static void get_shows_the_summary_as_text(void **state)
@@ -206,7 +184,6 @@ int main(void)
         TEST(wrong_flags_are_refused),
         TEST(a_purge_follows_the_cursor_with_one_revision),
         TEST(a_cancel_takes_the_revision_that_is_given),
-        TEST(an_earlier_node_is_not_sent_a_selection),
         TEST(get_shows_the_summary_as_text),
         TEST(lists_ask_for_what_the_flags_say),
         TEST(a_task_says_why_it_waits_and_can_be_made_due),

@@ -74,9 +74,7 @@ static void issuer_close(struct issuer *issuer)
 
 static void the_configuration_of_an_issuer_is_enough(void **state)
 {
-    static const struct stub_step script[] = {{STUB_ANSWER, 200, JSON, "{\"feature_level\":4}"},
-                                              {STUB_ANSWER, 201, JSON, STORED},
-                                              STUB_LAST};
+    static const struct stub_step script[] = {{STUB_ANSWER, 201, JSON, STORED}, STUB_LAST};
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
     struct issuer issuer;
@@ -87,12 +85,12 @@ static void the_configuration_of_an_issuer_is_enough(void **state)
                               "https://a.invalid, https://b.invalid", NULL),
                      CLI_OK);
 
-    cli_assert_request(server, 1, "PUT /v1/issuers/users HTTP/1.1\r\n",
+    cli_assert_request(server, 0, "PUT /v1/issuers/users HTTP/1.1\r\n",
                        "{\"audience\":\"shop\",\"rights\":[\"own:shop\",\"read:catalog\"],"
                        "\"origins\":[\"https://a.invalid\",\"https://b.invalid\"],\"keys\":" ONE_SET
                        ",\"issuer\":\"http://127.0.0.1:");
-    assert_non_null(strstr(stub_server_request(server, 1), "\"keys_url\":\"http://127.0.0.1:"));
-    assert_non_null(strstr(stub_server_request(server, 1), "\r\nIf-None-Match: *\r\n"));
+    assert_non_null(strstr(stub_server_request(server, 0), "\"keys_url\":\"http://127.0.0.1:"));
+    assert_non_null(strstr(stub_server_request(server, 0), "\r\nIf-None-Match: *\r\n"));
     assert_string_equal(cli_output(f), "created users\n");
     issuer_close(&issuer);
 }
@@ -158,24 +156,31 @@ static void a_configuration_must_be_that_of_the_issuer(void **state)
     issuer_close(&issuer);
 }
 
-/* Below feature level 4, a timer runs it every hour. */
 static void the_same_keys_are_not_written_again(void **state)
 {
-    static const struct stub_step script[] = {{STUB_ANSWER, 200, JSON, STORED}, STUB_LAST};
     struct cli_fixture *f = *state;
-    struct stub_server *server = cli_serve(f, script);
+    struct stub_server *server;
     struct issuer issuer;
+    char stored[1024];
+    const struct stub_step script[] = {{STUB_ANSWER, 200, JSON, stored}, STUB_LAST};
 
     issuer_open(&issuer, TURNED);
+    assert_in_range(snprintf(stored, sizeof stored,
+                             "{\"name\":\"users\",\"issuer\":\"https://id.invalid/\",\"keys\":%s,"
+                             "\"keys_url\":\"%s/keys\"}",
+                             BOTH, stub_server_url(issuer.keys)),
+                    1, sizeof stored - 1);
+    server = cli_serve(f, script);
     assert_int_equal(cli_call(f, "issuer", "set", "users", "--keys", issuer.url, NULL), CLI_OK);
-    assert_int_equal(stub_server_count(server), 2);
-    cli_assert_request(server, 1, "GET /v1/issuers/users HTTP/1.1\r\n", "");
+    assert_int_equal(stub_server_count(server), 1);
+    cli_assert_request(server, 0, "GET /v1/issuers/users HTTP/1.1\r\n", "");
     assert_string_equal(cli_output(f), "");
     issuer_close(&issuer);
 
     issuer_open(&issuer, ONE_SET);
     assert_int_equal(cli_call(f, "issuer", "set", "users", "--keys", issuer.url, NULL), CLI_OK);
-    cli_assert_request(server, 4, "PATCH /v1/issuers/users HTTP/1.1\r\n", "{\"keys\":" ONE_SET "}");
+    cli_assert_request(server, 2, "PATCH /v1/issuers/users HTTP/1.1\r\n",
+                       "{\"keys\":" ONE_SET ",\"keys_url\":\"http://127.0.0.1:");
     assert_string_equal(cli_output(f), "changed users\n");
     issuer_close(&issuer);
 }

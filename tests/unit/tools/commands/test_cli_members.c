@@ -276,9 +276,11 @@ static void drain_can_be_undone(void **state)
     struct stub_server *server = cli_serve(f, script);
 
     assert_int_equal(cli_call(f, "drain", "n2", NULL), CLI_OK);
-    cli_assert_request(server, 0, "PATCH /v1/cluster/members/n2 ", "{\"drained\":true}");
+    cli_assert_request(server, 0, "PATCH /v1/cluster/members/n2 ",
+                       "{\"drained\":true,\"for_restart\":false}");
     assert_int_equal(cli_call(f, "drain", "n2", "--undo", NULL), CLI_OK);
-    cli_assert_request(server, 1, "PATCH /v1/cluster/members/n2 ", "{\"drained\":false}");
+    cli_assert_request(server, 1, "PATCH /v1/cluster/members/n2 ",
+                       "{\"drained\":false,\"for_restart\":false}");
     assert_int_equal(cli_call(f, "drain", "n2", "--undo", "--for-restart", NULL), CLI_USAGE);
 }
 

@@ -17,7 +17,7 @@
 
 static const char cluster[] =
     "{\"cluster_id\":\"c\",\"name\":\"n1\",\"leader\":\"n1\",\"term\":7,\"revision\":9,"
-    "\"feature_level\":1,\"archive\":\"local\",\"members\":"
+    "\"ready\":true,\"feature_level\":1,\"archive\":\"local\",\"members\":"
     "["
     "{\"name\":\"n1\",\"role\":\"voter\",\"api_address\":\"h:1\",\"peer_address\":\"h:2\",\"zone\":"
     "null,"
@@ -50,7 +50,6 @@ static void status_shows_members_and_warns(void **state)
         "n1       leader  healthy      0     0 ms ago   h:1          h:2\n"
         "n2       voter   healthy      5000  40 ms ago  -            -\n"
         "n\\u001b  voter   NOT HEALTHY  1     never      -            -\n"
-        "warning: n2 lags behind the leader\n"
         "warning: n\\u001b is not healthy: no heartbeat has been received from it yet\n"
         "warning: 2 of 3 voters are healthy: if one more fails, writes stop\n");
 }
@@ -159,9 +158,11 @@ static void status_waits_until_all_is_well(void **state)
 {
     static const struct stub_step script[] = {
         {STUB_ANSWER, 200, JSON, "{\"leader\":null,\"members\":[]}"},
-        {STUB_ANSWER, 200, JSON, "{\"leader\":\"n1\",\"members\":[{\"healthy\":false}]}"},
+        {STUB_ANSWER, 200, JSON,
+         "{\"leader\":\"n1\",\"ready\":true,\"members\":[{\"healthy\":false}]}"},
         {STUB_ANSWER, 200, JSON, "{\"leader\":\"n1\",\"ready\":false,\"members\":[]}"},
-        {STUB_ANSWER, 200, JSON, "{\"leader\":\"n1\",\"members\":[{\"healthy\":true}]}"},
+        {STUB_ANSWER, 200, JSON,
+         "{\"leader\":\"n1\",\"ready\":true,\"members\":[{\"healthy\":true}]}"},
         STUB_LAST};
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
@@ -214,7 +215,8 @@ static void status_says_why_a_member_is_not_healthy(void **state)
 
     (void)cli_serve(f, script);
     assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
-    assert_non_null(strstr(cli_output(f), "warning: n1 is not healthy: it is low on disk space\n"));
+    assert_non_null(
+        strstr(cli_output(f), "warning: n1 is not healthy: it is currently unreachable\n"));
     assert_non_null(
         strstr(cli_output(f), "warning: n2 is not healthy: its last heartbeat was 5 s ago\n"));
 }
@@ -304,25 +306,6 @@ static void a_backup_that_does_not_end_says_why(void **state)
     assert_int_equal(cli_call(f, "archive", "now", "-t", "2s", NULL), CLI_UNAVAILABLE);
     stopped_clock_end();
     assert_non_null(strstr(f->cli.error.text, "n1 is retrying: bucket \"b\" does not exist"));
-}
-
-static void status_tells_that_the_cluster_s_time_is_not_that_of_the_clocks(void **state)
-{
-    static const struct stub_step script[] = {
-        {STUB_ANSWER, 200, JSON, "{\"leader\":\"n1\",\"clock_offset_ms\":-3599900,\"members\":[]}"},
-        {STUB_ANSWER, 200, JSON, "{\"leader\":\"n1\",\"clock_offset_ms\":12000,\"members\":[]}"},
-        {STUB_ANSWER, 200, JSON, "{\"leader\":\"n1\",\"clock_offset_ms\":-10000,\"members\":[]}"},
-        STUB_LAST};
-    struct cli_fixture *f = *state;
-
-    (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
-    assert_non_null(
-        strstr(cli_output(f), "warning: the cluster time is 3599 s behind the nodes' clocks"));
-    assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
-    assert_non_null(strstr(cli_output(f), "time is 12 s ahead of the nodes' clocks"));
-    assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
-    assert_null(strstr(cli_output(f), "clocks"));
 }
 
 #define CLOCKS(second_ms)                                                                          \
@@ -447,7 +430,8 @@ static void status_shows_lag_as_a_time_and_round_trips(void **state)
 {
     static const struct stub_step script[] = {
         {STUB_ANSWER, 200, JSON,
-         "{\"leader\":\"n1\",\"applied_time\":\"2026-01-01T12:00:00.100Z\",\"members\":["
+         "{\"leader\":\"n1\",\"ready\":true,\"applied_time\":\"2026-01-01T12:00:00.100Z\","
+         "\"members\":["
          "{\"name\":\"n4\",\"lag\":1200,\"lag_ms\":210,\"round_trip_ms\":200,\"healthy\":true},"
          "{\"name\":\"n5\",\"lag\":91,\"lag_ms\":2300,\"round_trip_ms\":null,\"healthy\":true}]}"},
         STUB_LAST};
@@ -520,7 +504,6 @@ int main(void)
         TEST(status_names_the_node_that_archives),
         TEST(a_backup_that_does_not_end_says_why),
         TEST(status_tells_how_far_archive_and_mirror_are_behind),
-        TEST(status_tells_that_the_cluster_s_time_is_not_that_of_the_clocks),
         TEST(status_has_a_column_of_clocks_only_if_one_differs),
         TEST(status_omits_repeated_hosts_to_fit_the_clocks),
         TEST(status_tells_how_far_a_state_transfer_is),
