@@ -5,6 +5,7 @@
 //
 // - A local link or image in a Markdown file must lead to a file, and its anchor to a heading or an <a id>.
 // - So must a reference like "docs/api.md#limits" in any other file, such as a message or an alert.
+// - Each <a id> must be the target of such a link or reference.
 // - Each page in docs/ must be reachable from README.md.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
@@ -37,11 +38,12 @@ function filesIn(folder) {
 /**
  * @typedef {{ line: number, target: string }} Link
  * @param {string} file
- * @returns {{ anchors: Set<string>, links: Link[] }}
+ * @returns {{ anchors: Set<string>, unused: Set<string>, links: Link[] }}
  */
 function readPage(file) {
     const slugger = new Slugger();
     const anchors = new Set();
+    const unused = new Set(); // The ids of <a> tags. follow() removes those that a link uses.
     const links = [];
     const blocks = markdown.parse(readFileSync(file, 'utf8').replace(/^\uFEFF/, ''), {});
     let line = 1;
@@ -58,11 +60,14 @@ function readPage(file) {
             if (target !== null) links.push({ line, target: markdown.normalizeLinkText(target) });
             if (token.type === 'softbreak') line++;
             if (token.type.startsWith('html_')) {
-                for (const [, id] of token.content.matchAll(/<a (?:id|name)="([^"]+)"/g)) anchors.add(id);
+                for (const [, id] of token.content.matchAll(/<a (?:id|name)="([^"]+)"/g)) {
+                    anchors.add(id);
+                    unused.add(id);
+                }
             }
         }
     }
-    return { anchors, links: links.filter((link) => !EXTERNAL.test(link.target)) };
+    return { anchors, unused, links: links.filter((link) => !EXTERNAL.test(link.target)) };
 }
 
 /**
@@ -108,12 +113,17 @@ function follow(file, folder, { line, target }) {
     } else if (anchor !== undefined && pages.get(to)?.anchors.has(anchor) === false) {
         problems.push(`${file}:${line}: ${target}: no such anchor`);
     }
+    pages.get(to)?.unused.delete(anchor);
     return to;
 }
 
 const linked = new Map([...pages].map(([file, page]) => [file, page.links.map((link) => follow(file, dirname(file), link))]));
 for (const file of files.filter((file) => !pages.has(file))) {
     for (const link of readReferences(file)) follow(file, originOf(file, link.target), link);
+}
+
+for (const [file, page] of pages) {
+    for (const id of page.unused) problems.push(`${file}: no link leads to <a id="${id}">`);
 }
 
 const reachable = new Set(['README.md']);
