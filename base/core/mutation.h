@@ -53,6 +53,7 @@
     X(peer_queue_never_full)                                                                       \
     X(proposer_never_full)                                                                         \
     X(read_round_never_given_up)                                                                   \
+    X(ready_below_base)                                                                            \
     X(record_depends_on_node)                                                                      \
     X(refused_held_list_kept)                                                                      \
     X(restart_ends_hold)                                                                           \
@@ -110,7 +111,8 @@
     X(vote_not_stored)                                                                             \
     X(votes_for_all)                                                                               \
     X(waiting_disk_blocks_writes)                                                                  \
-    X(window_of_8_entries)
+    X(window_of_8_entries)                                                                         \
+    X(write_below_base)
 
 enum mutation {
 #define MUTATION_ENUM(name) MUTATION_##name,
