@@ -52,7 +52,7 @@ static void check_commands(const struct node *node)
                (unsigned)agreement->reads.n_waiting, node->number);
 }
 
-/* Older members cannot cope with more than two entries, and no member with unlimited bytes. */
+/* Beyond the usual number of entries in flight, their size is limited. */
 static void check_uncommitted(const struct node *node)
 {
     const struct proposer *proposer = &node->agreement->proposer;
@@ -65,8 +65,6 @@ static void check_uncommitted(const struct node *node)
     for (unsigned i = 0; i < proposer->n_in_flight; i++) {
         bytes += proposer->in_flight[i].bytes;
     }
-    SIM_EXPECT(sim, agreement_feature_level(node->agreement) >= FEATURE_LEVEL_PIPELINING,
-               "%u entries are in flight at an early feature level", proposer->n_in_flight);
     /* The proposer does not count the header of the last entry. */
     SIM_EXPECT(sim, bytes <= node->cluster->limits.apply_bytes / 4 + SEAM_ENTRY_BYTES,
                "%" PRIu64 " bytes of node %u are not committed", bytes, node->number);

@@ -5,6 +5,7 @@
 
 #include "base/core/check.h"
 #include "base/core/memory.h"
+#include "raft/agreement/agreement_private.h"
 #include "raft/protocols/cluster_time.h"
 #include "storage/schema/command.h"
 #include "storage/schema/entry.h"
@@ -89,8 +90,27 @@ static void check_op(struct cluster *cluster, struct op *op, uint64_t index)
                    cluster->last_time_ms + CLUSTER_TIME_LEAST_STEP_MS >= op->true_ms,
                "what command %" PRIu64 " writes would expire %" PRIu64 " ms early", op->number,
                op->true_ms - cluster->last_time_ms);
+    SIM_EXPECT(cluster->sim, cluster->state_level >= FEATURE_LEVEL_BASE,
+               "command %" PRIu64 " is executed at feature level %u, below the base", op->number,
+               cluster->state_level);
+    SIM_EXPECT(cluster->sim, cluster->state_level >= op->feature_level,
+               "command %" PRIu64 " needs feature level %u, and is executed at %u", op->number,
+               op->feature_level, cluster->state_level);
+    cluster->counts.at_base += cluster->state_level == FEATURE_LEVEL_BASE ? 1 : 0;
+    cluster->counts.above_base += cluster->state_level > FEATURE_LEVEL_BASE ? 1 : 0;
     op->position = position;
     op->index = index;
+}
+
+static void note_raise(struct cluster *cluster, unsigned level)
+{
+    SIM_EXPECT(cluster->sim, level >= FEATURE_LEVEL_BASE && level <= cluster->last_level,
+               "an entry of feature level %u raises the cluster to %u", cluster->last_level, level);
+    if (level > cluster->state_level) {
+        sim_trace(cluster->sim, "the cluster rises to feature level %u", level);
+        cluster->state_level = level;
+        cluster->counts.raised++;
+    }
 }
 
 void checks_command(struct cluster *cluster, uint64_t index, struct slice bytes,
@@ -105,7 +125,9 @@ void checks_command(struct cluster *cluster, uint64_t index, struct slice bytes,
                "a command of feature level %u is in an entry of level %u",
                command_feature_level(&command), cluster->last_level);
     number = model_op_number(&command);
-    if (model_is_of_members(&command.operations[0])) {
+    if (command.operations[0].kind == OPERATION_FEATURE_RAISE) {
+        note_raise(cluster, command.operations[0].feature_level);
+    } else if (model_is_of_members(&command.operations[0])) {
         for (uint32_t i = 0; i < command.n_operations; i++) {
             churn_command(cluster, index, &command.operations[i]);
         }
@@ -211,6 +233,16 @@ void checks_view(struct node *node, const struct seam_view *view)
         view->own_index > view->configuration_index ? view->own_index : view->configuration_index;
     SIM_EXPECT(cluster->sim, !view->needs_state, "node %u leads without its state", node->number);
     check_single_leader(node, view->term);
+}
+
+void checks_readiness(const struct node *node)
+{
+    const struct cluster *cluster = node->cluster;
+    const unsigned level = cluster_feature_level(cluster, node->number);
+
+    SIM_EXPECT(cluster->sim,
+               !node->agreement->has_caught_up || level >= FEATURE_LEVEL_BASE || node->holds_level,
+               "node %u is ready at feature level %u", node->number, level);
 }
 
 /* What another leader's entries replace was never committed, and a state that was told of it as

@@ -27,7 +27,6 @@ struct member_event {
     bool is_forced;
     char name[8];
     char api_address[8];
-    unsigned feature_level; /* With OPERATION_FEATURE_RAISE. */
 };
 
 struct churn {
@@ -78,20 +77,13 @@ void churn_command(struct cluster *cluster, uint64_t index, const struct operati
     const struct member_operation *member = &operation->member;
     struct member_event *event;
 
-    SIM_EXPECT(cluster->sim, churn != NULL,
-               "index %llu changes members or the feature level, which nobody asked for",
+    SIM_EXPECT(cluster->sim, churn != NULL, "index %llu changes members, which nobody asked for",
                (unsigned long long)index);
     if (churn == NULL) {
         return;
     }
     churn->events = memory_resize(churn->events, (churn->n_events + 1) * sizeof *churn->events);
     event = &churn->events[churn->n_events++];
-    if (operation->kind == OPERATION_FEATURE_RAISE) {
-        *event = (struct member_event){
-            .index = index, .kind = operation->kind, .feature_level = operation->feature_level};
-        cluster->counts.raised++;
-        return;
-    }
     *event = (struct member_event){.index = index,
                                    .kind = operation->kind,
                                    .id = member->id,
@@ -166,13 +158,8 @@ static void add_removed(struct membership_table *table, const struct member_even
 
 static void fold(struct membership_table *table, const struct member_event *event)
 {
-    struct membership_row *row;
+    struct membership_row *row = row_of(table, event->id);
 
-    if (event->kind == OPERATION_FEATURE_RAISE) {
-        table->feature_level = event->feature_level;
-        return;
-    }
-    row = row_of(table, event->id);
     if (event->kind == OPERATION_MEMBER_REMOVE) {
         add_removed(table, event);
         return;
@@ -200,8 +187,7 @@ static void table_at(const struct churn *churn, uint64_t index, struct membershi
 {
     const struct cluster *cluster = churn->cluster;
 
-    *table =
-        (struct membership_table){.applied_index = index, .feature_level = FEATURE_LEVEL_FIRST};
+    *table = (struct membership_table){.applied_index = index};
     for (unsigned i = 0; i < cluster->options.n_founders; i++) {
         char name[8];
 
@@ -215,13 +201,20 @@ static void table_at(const struct churn *churn, uint64_t index, struct membershi
 
 void churn_tick(struct node *node)
 {
-    struct membership_table *table;
+    const struct cluster *cluster = node->cluster;
+    struct membership_table *table = memory_new(sizeof *table);
 
-    if (node->cluster->churn == NULL) {
-        return;
+    if (cluster->churn != NULL) {
+        table_at(cluster->churn, node->executor.now.applied, table);
+    } else {
+        *table = (struct membership_table){.applied_index = node->executor.now.applied};
     }
-    table = memory_new(sizeof *table);
-    table_at(node->cluster->churn, node->executor.now.applied, table);
+    table->feature_level = cluster_feature_level(cluster, node->number);
+    /* A leader that takes its own level for the cluster's has nothing to raise. */
+    if (cluster->holds_level && node->led_term != 0) {
+        node->holds_level = true;
+        table->feature_level = node->feature_level;
+    }
     agreement_set_table(node->agreement, table, sim_now_ms(node->cluster->sim));
     membership_table_close(table);
     free(table);
@@ -581,8 +574,24 @@ bool churn_gets_entries(const struct cluster *cluster, const struct node *node)
     return cluster->churn == NULL || role == NODE_ROLE_VOTER || role == NODE_ROLE_STANDBY;
 }
 
+static unsigned count_rows(const struct cluster *cluster, const struct node *leader)
+{
+    struct membership_table *table;
+    unsigned n_rows;
+
+    if (cluster->churn == NULL) {
+        return cluster->options.n_founders;
+    }
+    table = memory_new(sizeof *table);
+    table_at(cluster->churn, leader->executor.now.applied, table);
+    n_rows = table->n_rows;
+    membership_table_close(table);
+    free(table);
+    return n_rows;
+}
+
 /* The lowest level of the members, or 0 if there is one that the leader cannot count on. */
-static unsigned lowest_level(const struct cluster *cluster, const struct membership_table *table)
+static unsigned lowest_level(const struct cluster *cluster, const struct node *leader)
 {
     unsigned lowest = UINT_MAX;
     unsigned n = 0;
@@ -598,25 +607,24 @@ static unsigned lowest_level(const struct cluster *cluster, const struct members
             n++;
         }
     }
-    return n == table->n_rows ? lowest : 0;
+    return n == count_rows(cluster, leader) ? lowest : 0;
 }
 
 void churn_check_level(const struct cluster *cluster)
 {
     int leader = cluster_leader(cluster);
-    struct membership_table *table;
     unsigned lowest;
+    unsigned level;
 
-    if (cluster->churn == NULL || leader < 0) {
+    if (leader < 0) {
         return;
     }
-    table = memory_new(sizeof *table);
-    table_at(cluster->churn, cluster->nodes[leader].executor.now.applied, table);
-    lowest = lowest_level(cluster, table);
-    SIM_EXPECT(cluster->sim, lowest == 0 || table->feature_level == lowest,
-               "the cluster is at feature level %u, and all know %u", table->feature_level, lowest);
-    membership_table_close(table);
-    free(table);
+    level = cluster_feature_level(cluster, (unsigned)leader);
+    lowest = lowest_level(cluster, &cluster->nodes[leader]);
+    SIM_EXPECT(cluster->sim, level >= FEATURE_LEVEL_BASE, "the cluster stays at feature level %u",
+               level);
+    SIM_EXPECT(cluster->sim, lowest == 0 || level == lowest,
+               "the cluster is at feature level %u, and all know %u", level, lowest);
 }
 
 void churn_describe(struct cluster *cluster)

@@ -5,12 +5,13 @@
 
 #include "base/core/check.h"
 #include "base/core/memory.h"
-#include "storage/schema/feature.h"
 #include "tests/sim/cluster_private.h"
 
 #define CLIENT_LIMIT 400u /* Requests of one node that are under way. */
 #define MAX_TRIES    4u
 #define GROWTH       1024u
+
+#define NEW_COMMAND_PERIOD 16U
 
 struct read_op {
     struct read_ticket ticket;
@@ -90,9 +91,8 @@ static void send_try(struct node *node, struct request *request)
         cluster->ops = memory_resize(cluster->ops, (cluster->n_ops + GROWTH) * sizeof(struct op *));
     }
     request->tries++;
-    /* Every other try is plain, as from a node whose view of the level is old. */
-    request->compresses = cluster->options.has_upgrades && cluster->n_ops % 2 == 0 &&
-                          cluster->last_level >= FEATURE_LEVEL_COMPRESSED_EVENTS;
+    /* Every other try is plain: a repetition must be recognized in either form. */
+    request->compresses = cluster->options.varies_appends && cluster->n_ops % 2 == 0;
     op->cluster = cluster;
     op->request = request;
     op->number = cluster->n_ops;
@@ -105,7 +105,12 @@ static void send_try(struct node *node, struct request *request)
     request->call = request->call == 0 ? op->call : request->call;
     op->submission.base.kind = NODE_REQUEST_WRITE;
     op->submission.base.message.deliver = on_answered;
-    op->submission.feature_level = model_encode(request, op->number, &op->submission.command);
+    op->feature_level = model_encode(request, op->number, &op->submission.command);
+    /* During upgrades, some tries stand for commands that only the node's own level has. */
+    if (cluster->options.has_upgrades && op->number % NEW_COMMAND_PERIOD == 0) {
+        op->feature_level = node->feature_level;
+    }
+    op->submission.feature_level = op->feature_level;
     cluster->ops[cluster->n_ops++] = op;
     node->n_out++;
     if (!request->is_patient && sim_once_in(cluster->sim, 20)) {
@@ -134,7 +139,7 @@ static struct request *new_request(struct cluster *cluster)
     struct request *request = add_request(cluster);
 
     model_draw(&cluster->model, cluster->sim, request);
-    if (request->kind == REQUEST_APPEND && cluster->options.has_upgrades) {
+    if (request->kind == REQUEST_APPEND && cluster->options.varies_appends) {
         request->has_epoch = sim_once_in(cluster->sim, 4);
         request->has_user = sim_once_in(cluster->sim, 4);
         request->user = cluster->model.sessions[request->target].user;

@@ -29,7 +29,9 @@ void cluster_restart(struct cluster *cluster, unsigned number)
 {
     if (cluster->nodes[number].id != 0 && !cluster->nodes[number].is_alive &&
         !cluster->nodes[number].is_lost && !cluster->nodes[number].is_absent) {
-        if (cluster->options.has_upgrades && sim_once_in(cluster->sim, 2)) {
+        if (cluster->options.has_upgrades && cluster->nodes[number].feature_level < FEATURE_LEVEL &&
+            sim_once_in(cluster->sim, 2)) {
+            cluster->counts.upgrades++;
             cluster->nodes[number].feature_level = FEATURE_LEVEL; /* A later program. */
         }
         if (repairs_prepare(&cluster->nodes[number])) {
@@ -54,10 +56,10 @@ static void init_node(struct cluster *cluster, unsigned number)
                           .owner = owner,
                           .feature_level = cluster->options.feature_level > 0
                                                ? cluster->options.feature_level
-                                               : FEATURE_LEVEL_FIRST,
+                                               : FEATURE_LEVEL_BASE,
                           .free_disk_bytes = FREE_DISK_BYTES};
     if (cluster->options.has_upgrades) {
-        node->feature_level = sim_between(cluster->sim, FEATURE_LEVEL_FIRST, FEATURE_LEVEL);
+        node->feature_level = sim_between(cluster->sim, FEATURE_LEVEL_BASE, FEATURE_LEVEL);
     }
     queue_init(&node->reads);
     executor_init(node);
@@ -105,6 +107,7 @@ struct cluster *cluster_open(struct sim *sim, const struct cluster_options *opti
     if (options->n_founders == 0) {
         cluster->options.n_founders = options->n_nodes;
     }
+    cluster->state_level = FEATURE_LEVEL_FIRST;
     cluster->loss_percent = options->loss_percent;
     cluster->limits = limits_of(options);
     network_init(cluster);
@@ -370,6 +373,11 @@ void cluster_leave(struct cluster *cluster, unsigned number)
     }
 }
 
+void cluster_hold_level(struct cluster *cluster, bool holds)
+{
+    cluster->holds_level = holds;
+}
+
 void cluster_quiet(struct cluster *cluster, bool quiet)
 {
     cluster->is_quiet = quiet;
@@ -503,6 +511,13 @@ uint64_t cluster_term(const struct cluster *cluster, unsigned number)
 uint64_t cluster_applied(const struct cluster *cluster, unsigned number)
 {
     return cluster->nodes[number].executor.now.applied;
+}
+
+unsigned cluster_feature_level(const struct cluster *cluster, unsigned number)
+{
+    unsigned level = cluster->nodes[number].executor.now.feature_level;
+
+    return level > 0 ? level : FEATURE_LEVEL_FIRST;
 }
 
 uint64_t cluster_time_ms(const struct cluster *cluster)

@@ -9,7 +9,8 @@
  * gaps; items expire when they must and not before; an index given to a read covers all that was
  * acknowledged, and all that was read, before it began; revisions, the time in entries and what is
  * called committed never go back; a state that was received is the one of its index; one node leads
- * a term; a log that lost entries is noticed; queues and the log stay bounded. */
+ * a term; a log that lost entries is noticed; queues and the log stay bounded; below the base
+ * feature level, no node is ready and no client's command is executed. */
 #ifndef HOLDFAST_TESTS_SIM_CLUSTER_H
 #define HOLDFAST_TESTS_SIM_CLUSTER_H
 
@@ -36,8 +37,10 @@ struct cluster_options {
     unsigned n_nodes;          /* At first: all of them are voters, but for the next. */
     unsigned n_founders;       /* So many are members at first; 0: all. The others may join. */
     bool has_churn;            /* Members come, change and go. */
-    bool has_upgrades;         /* Programs of two feature levels come and go. */
-    unsigned feature_level;    /* Of all programs, without upgrades; 0: the first. */
+    bool has_upgrades;         /* Programs of the base level are replaced by newer ones. */
+    unsigned feature_level;    /* Of all programs, without upgrades; 0: the base level. */
+    uint64_t feature_delay_ms; /* As --feature-delay. */
+    bool varies_appends;       /* Some appends have preconditions, or compressed events. */
     unsigned loss_percent;     /* Of raft's messages. */
     unsigned client_period_ms; /* The longest pause between two requests of a client. */
     uint64_t snapshot_threshold_bytes;
@@ -138,6 +141,9 @@ void cluster_calm(struct cluster *cluster);
 bool cluster_hand_over(struct cluster *cluster, unsigned node);
 void cluster_jump_clock(struct cluster *cluster, unsigned node, int64_t offset_ms);
 void cluster_leave(struct cluster *cluster, unsigned node);
+/* While @holds is set, leaders do not raise the feature level, like those of the previous release
+ * during their feature delay. Clients must be quiet, because such a leader accepts writes. */
+void cluster_hold_level(struct cluster *cluster, bool holds);
 /* Clients stop sending; what is under way goes on. */
 void cluster_quiet(struct cluster *cluster, bool quiet);
 
@@ -158,6 +164,8 @@ void cluster_status(const struct cluster *cluster, unsigned node, struct node_st
 int cluster_leader(const struct cluster *cluster); /* -1: none. */
 uint64_t cluster_term(const struct cluster *cluster, unsigned node);
 uint64_t cluster_applied(const struct cluster *cluster, unsigned node);
+/* The cluster's feature level, as far as @node has executed. */
+unsigned cluster_feature_level(const struct cluster *cluster, unsigned node);
 uint64_t cluster_true_ms(const struct cluster *cluster); /* What a right clock shows. */
 uint64_t cluster_time_ms(const struct cluster *cluster); /* The last stamp that was executed. */
 uint64_t cluster_highest(const struct cluster *cluster); /* Executed by any node. */
@@ -195,6 +203,9 @@ struct cluster_counts {
     uint64_t changes;        /* Of members, that were done. */
     uint64_t replaced;       /* Dead voters, by standbys. */
     uint64_t raised;         /* Feature levels. */
+    uint64_t at_base;        /* Commands of clients that were executed at the base level, ... */
+    uint64_t above_base;     /* ... and at a higher one. */
+    uint64_t upgrades;       /* Restarts with a program of a higher level. */
     uint64_t unsupported;    /* Commands that the cluster's level did not have. */
     uint64_t configurations; /* That leaders wrote. */
     uint64_t given;          /* Tasks, to workers. */

@@ -7,6 +7,7 @@
 #include "raft/agreement/agreement.h"
 #include "raft/repair/plan.h"
 #include "raft/seam/seam.h"
+#include "storage/schema/feature.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/executor.h"
 #include "tests/sim/history.h"
@@ -49,6 +50,7 @@ struct op {
     struct request *request;
     uint64_t number;
     unsigned node;
+    unsigned feature_level; /* That the command needs. */
     bool is_out;
     enum op_fate fate;
     uint64_t position; /* Where it was executed; 0: it was not. */
@@ -116,6 +118,7 @@ struct node {
     struct condition_start notes; /* The files "doubt" and "seen". */
     struct directory directory;
     bool has_postponed;
+    bool holds_level; /* It has led during cluster_hold_level(). */
     bool holds_snapshots;
     uint64_t repairs_due_ms;
     uint64_t undrained_ms;
@@ -185,6 +188,7 @@ struct cluster {
     bool is_quiet;
     bool is_unconnected; /* Control connections are not made. */
     bool is_due;
+    bool holds_level;
     bool crashes_at_change;
     bool crashes_mute;
     uint32_t crashed_at_change; /* Which nodes did, as bits. */
@@ -197,7 +201,8 @@ struct cluster {
     /* What is known. */
     bool has_forked; /* A majority was reverted, so nothing below holds any more. */
     unsigned last_flags;
-    unsigned last_level;
+    unsigned last_level;  /* Of the last entry. */
+    unsigned state_level; /* The cluster's feature level after the last command. */
     uint64_t last_term;
     uint64_t last_time_ms;
     uint64_t highest_index; /* Executed by anyone. */
@@ -242,7 +247,7 @@ void churn_open(struct cluster *cluster);
 void churn_close(struct cluster *cluster);
 /* A command on the table of members is executed for the first time. */
 void churn_command(struct cluster *cluster, uint64_t index, const struct operation *operation);
-/* Tell agreement what the table says. */
+/* Tell agreement what the table says. Without churn, the table has only the feature level. */
 void churn_tick(struct node *node);
 void churn_dial(void *node, const char *peer_address, const char *invitation);
 void churn_answer(struct node *node, struct member_change *change);
@@ -268,8 +273,7 @@ bool churn_undrain(struct node *node);
 /* damage.c */
 /* For agreement_options.store_doubt. */
 void damage_store_doubt(void *node, const char *reason);
-/* Before a life begins, and at each tick of it. */
-void damage_load_notes(struct node *node);
+/* At each tick of a life. */
 void damage_save_notes(struct node *node);
 /* The node's disk is gone. */
 void damage_forget(struct node *node);
@@ -324,6 +328,7 @@ void checks_command(struct cluster *cluster, uint64_t index, struct slice comman
 void checks_results(struct node *node, uint64_t index, uint64_t hash);
 void checks_state(struct node *node, uint64_t index, const uint64_t hash[2]);
 void checks_view(struct node *node, const struct seam_view *view);
+void checks_readiness(const struct node *node);
 /* The log of @node (a struct node) is cut off from @index on. */
 void checks_cut(void *node, uint64_t index);
 void checks_configuration(struct node *node, const struct raft_configuration *configuration);

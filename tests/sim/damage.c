@@ -38,20 +38,18 @@ void damage_store_doubt(void *data, const char *reason)
               reason == NULL ? "none" : reason);
 }
 
-void damage_load_notes(struct node *node)
-{
-    if (node->cluster->options.feature_level >= FEATURE_LEVEL_DAMAGE) {
-        node->notes.level = node->cluster->options.feature_level;
-    }
-}
-
 void damage_save_notes(struct node *node)
 {
+    const unsigned level = cluster_feature_level(node->cluster, node->number);
+
     if (sim_now_ms(node->cluster->sim) % SAVE_MS < TICK_MS) {
         condition_sightings(agreement_condition(node->agreement), &node->notes.sightings);
     }
-    if (node->notes.level >= FEATURE_LEVEL_TERMS &&
-        terms_newest(seam_terms(node->seam)) != terms_newest(&node->directory.terms)) {
+    if (level < FEATURE_LEVEL_BASE) {
+        return;
+    }
+    node->notes.level = MAX(node->notes.level, level); /* The identity file has it. */
+    if (terms_newest(seam_terms(node->seam)) != terms_newest(&node->directory.terms)) {
         node->directory.terms = *seam_terms(node->seam);
     }
 }
@@ -191,6 +189,12 @@ static uint64_t read_tail(struct tail *tail, enum log_end_kind *kind)
     return index;
 }
 
+/* A node records no doubt before it has seen the cluster at the base level (LOG_END_REFUSE). */
+static bool can_doubt(const struct node *node)
+{
+    return node->notes.level >= FEATURE_LEVEL_BASE;
+}
+
 static void shorten(struct node *node, uint64_t index, enum log_end_kind kind)
 {
     struct sim *sim = node->cluster->sim;
@@ -200,7 +204,7 @@ static void shorten(struct node *node, uint64_t index, enum log_end_kind kind)
     SIM_EXPECT(sim, kind != LOG_END_DAMAGED, "node %u takes the end of its log for damage",
                node->number);
     node->cluster->counts.torn += kind == LOG_END_TORN ? 1 : 0;
-    if (kind > LOG_END_TORN) {
+    if (kind > LOG_END_TORN && can_doubt(node)) {
         damage_store_doubt(node, "the end of the log is bad");
     }
     sim_disk_cut(&node->disk, index);
@@ -263,7 +267,7 @@ bool damage_flip_bit(struct cluster *cluster, unsigned number)
     size_t n = 1;
 
     CHECK(!node->is_alive);
-    if (node->disk.n_entries == 0) {
+    if (node->disk.n_entries == 0 || !can_doubt(node)) {
         return false;
     }
     while (n < node->disk.n_entries && !node->disk.entries[node->disk.n_entries - n].begins_batch) {
@@ -287,7 +291,7 @@ bool damage_remove_segment(struct cluster *cluster, unsigned number)
     const uint64_t last = node->disk.start + node->disk.n_entries - 1;
 
     CHECK(!node->is_alive);
-    if (last <= least_end(node)) {
+    if (last <= least_end(node) || !can_doubt(node)) {
         return false;
     }
     shorten(node, sim_between(cluster->sim, (unsigned)least_end(node) + 1, (unsigned)last),

@@ -44,14 +44,10 @@ void distance_draw(struct sim *sim, struct cluster_options *options)
         distance->region_of[i] = draw_region(sim, layout, i);
         sim_trace(sim, "node %u is in region %u", i, distance->region_of[i]);
     }
-    if (!options->has_churn) { /* The feature level rises only with a member table. */
+    if (!options->has_churn) { /* Standbys need rows in the member table. */
         options->has_churn = true;
         options->has_no_operators = true;
         options->n_standbys = layout == LAYOUT_THREE_AT_HOME ? options->n_nodes - 3 : 0;
-    }
-    if (!sim_once_in(sim, 4)) {
-        options->has_upgrades = false;
-        options->feature_level = FEATURE_LEVEL;
     }
     if (!options->has_state && sim_once_in(sim, 3)) {
         options->memory_bytes = BUDGET_LEAST_BYTES;
@@ -143,10 +139,7 @@ static void check_replica(struct cluster *cluster, unsigned leader, unsigned nod
     SIM_EXPECT(sim, meter_mean_ms(&meter->reads) <= 1.2 * path_ms + SLACK_MS,
                "reads take %.0f ms on node %u, whose round trips add up to %u ms",
                meter_mean_ms(&meter->reads), node, path_ms);
-    /* Proposals are not pipelined at the earlier levels. */
-    SIM_EXPECT(sim,
-               meter_mean_ms(&meter->writes) <=
-                   (cluster->last_level == FEATURE_LEVEL ? 1.2 : 2.2) * path_ms + SLACK_MS,
+    SIM_EXPECT(sim, meter_mean_ms(&meter->writes) <= 1.2 * path_ms + SLACK_MS,
                "writes take %.0f ms on node %u, whose round trips add up to %u ms",
                meter_mean_ms(&meter->writes), node, path_ms);
 }
@@ -170,7 +163,7 @@ void distance_check_calm(struct cluster *cluster, uint64_t ms)
     int leader;
 
     await_restarted(cluster, ms);
-    if (cluster->last_level < FEATURE_LEVEL) {
+    if (cluster->state_level < FEATURE_LEVEL) {
         cluster_run(cluster, 2000); /* Readiness waits 5 s for a level that a dead node prevents. */
     }
     leader = cluster_leader(cluster);

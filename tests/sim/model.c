@@ -185,7 +185,7 @@ static unsigned encode(struct command *command, const struct request *request,
         command->request_hash[0] = request->number;
     }
     command_encode(command, buffer);
-    return operation_feature_level(&command->operations[0]);
+    return command_feature_level(command);
 }
 
 /* A string of JSON that begins with a number. */
@@ -334,8 +334,7 @@ bool model_is_of_members(const struct operation *operation)
     enum operation_kind kind = operation->kind;
 
     return kind == OPERATION_MEMBER_PUT || kind == OPERATION_MEMBER_ADD ||
-           kind == OPERATION_MEMBER_CHANGE || kind == OPERATION_MEMBER_REMOVE ||
-           kind == OPERATION_FEATURE_RAISE;
+           kind == OPERATION_MEMBER_CHANGE || kind == OPERATION_MEMBER_REMOVE;
 }
 
 uint64_t model_op_number(const struct command *command)

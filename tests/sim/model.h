@@ -32,9 +32,9 @@ struct request {
     uint64_t number;
     bool has_key;      /* An idempotency key. */
     bool has_ids;      /* Event ids. */
-    bool has_epoch;    /* APPEND: needs the feature level that brought it. So does the next one. */
+    bool has_epoch;    /* APPEND: it has a precondition on the epoch. */
     bool has_user;     /* APPEND: the session has to be the user's, or new. */
-    bool compresses;   /* APPEND: in this try, as its node has seen the feature level for that. */
+    bool compresses;   /* APPEND: in this try. */
     uint64_t user;     /* The number of the try that made him, or gave him the session. */
     uint64_t ttl_ms;   /* 0: none. */
     uint64_t tag;      /* REQUEST_PUT_IF_MATCH. */
@@ -100,7 +100,7 @@ void model_item_key(unsigned target, char key[16]);
 void model_session_id(unsigned target, char id[24]);
 /* The command of try @op_number of @request; gives the feature level that it needs. */
 unsigned model_encode(const struct request *request, uint64_t op_number, struct buffer *buffer);
-/* Is it a change of the table of members, or of the feature level? */
+/* Is it a change of the table of members? */
 struct operation;
 bool model_is_of_members(const struct operation *operation);
 /* Which try a command is; UINT64_MAX: not a client's. */

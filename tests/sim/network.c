@@ -358,24 +358,6 @@ static void break_soon(struct node *from, const struct node *to)
     sim_at(from->cluster->sim, sim_now_ms(from->cluster->sim) + 1, NULL, on_breaking, breaking);
 }
 
-/* A program refuses frames of kinds that it does not know, and all that follows them. */
-static bool is_known(const struct frame *frame, unsigned feature_level)
-{
-    if (frame->type == FRAME_CONDITION_HISTORY) {
-        return feature_level >= FEATURE_LEVEL_REPAIR;
-    }
-    if (frame->type == FRAME_CONDITION) {
-        return feature_level >= FEATURE_LEVEL_DAMAGE;
-    }
-    if (feature_level >= 2 || frame->type == FRAME_MESSAGE) {
-        return true;
-    }
-    return frame->type <= FRAME_CHANGE_ANSWER &&
-           (frame->type != FRAME_CHANGE_ASK || frame->change_ask.kind < MEMBER_CHANGE_UPDATE) &&
-           (frame->type != FRAME_CHANGE_ANSWER ||
-            frame->change_answer.reason < MEMBER_REASON_RUNNING);
-}
-
 static size_t unsent_frame_bytes(const struct node *from, const struct node *to)
 {
     return link_of(from, to)->streams[SIM_STREAM_FRAMES].unsent_bytes;
@@ -398,9 +380,6 @@ bool network_frame_send(void *data, uint64_t peer, const struct frame *frame)
     if (!connection->is_up) {
         return false;
     }
-    SIM_EXPECT(sim, is_known(frame, to->feature_level),
-               "node %u of feature level %u is sent a frame that it does not know, of type %d",
-               to->number, to->feature_level, (int)frame->type);
     if ((cluster->options.breaks && sim_once_in(sim, BREAKS_ONCE_IN)) ||
         unsent_frame_bytes(from, to) > LIMIT_PEER_QUEUE_BYTES) {
         break_soon(from, to);

@@ -26,6 +26,8 @@
 #define SCENARIO_SEEDS 10u
 #define SHORT_FAULTS_MS 15000U
 
+#define LONGEST_DELAY_MS 2000U /* The level must still rise after the last fault. */
+
 static void draw_options(struct sim *sim, struct cluster_options *options)
 {
     *options = (struct cluster_options){.n_nodes = sim_between(sim, 3, 5)};
@@ -38,7 +40,7 @@ static void draw_options(struct sim *sim, struct cluster_options *options)
     options->breaks = sim_once_in(sim, 2);
     options->has_state = sim_once_in(sim, 2);
     options->has_churn = sim_once_in(sim, 2);
-    options->has_upgrades = true;
+    options->varies_appends = sim_once_in(sim, 3);
     if (options->has_churn) {
         options->n_founders = sim_between(sim, 1, 5);
         options->n_nodes = 7;
@@ -49,6 +51,20 @@ static void draw_options(struct sim *sim, struct cluster_options *options)
     }
     if (options->has_state) {
         options->client_period_ms += 50; /* It costs more. */
+    }
+}
+
+/* Half of the runs are rolling upgrades from the base level. In the others, all programs have one
+ * level. So do runs with temporary members, because the level does not wait for a silent one. */
+static void draw_programs(struct sim *sim, struct cluster_options *options)
+{
+    options->has_upgrades = sim_once_in(sim, 2) && !options->has_temporary;
+    options->feature_level = sim_between(sim, FEATURE_LEVEL_BASE, FEATURE_LEVEL);
+    options->feature_delay_ms = sim_once_in(sim, 4) ? sim_between(sim, 1, LONGEST_DELAY_MS) : 0;
+    if (options->has_upgrades) {
+        sim_trace(sim, "%s", "programs are upgraded");
+    } else {
+        sim_trace(sim, "programs support feature level %u", options->feature_level);
     }
 }
 
@@ -253,20 +269,13 @@ static bool run_random(struct run *run)
     draw_options(sim, &options);
     options.has_wide_window = run->seed % 7 < 2;
     options.has_workers = options.has_state && run->seed % 2 == 0;
-    if (options.has_workers && run->seed % 4 == 0) { /* Tasks from the beginning. */
-        options.has_upgrades = false;
-        options.feature_level = FEATURE_LEVEL;
-    }
     if (options.has_churn && run->seed % 3 == 0) {
         options.has_temporary = true;
         options.n_founders = options.n_founders > 4 ? 3 : options.n_founders;
-        options.has_upgrades = false;
-        options.feature_level = FEATURE_LEVEL;
     }
+    draw_programs(sim, &options);
     faults_draw(&faults, run->seed, options.n_nodes, FAULTS_MS);
     if (run->seed % 3 == 1) {
-        options.has_upgrades = false;
-        options.feature_level = FEATURE_LEVEL;
         faults_add_damage(&faults, options.has_churn);
     }
     for (unsigned i = 0; i < faults.n; i++) {
@@ -392,8 +401,9 @@ void run_print_counts(const struct cluster_counts *counts)
         "%llu leaders, %llu crashes, %llu bundles sent anew, %llu snapshots, %llu transfers, %llu "
         "maintenance steps, %llu logs cut off, %llu states compared, %llu histories checked, "
         "%llu changes of members, %llu configurations, %llu dead voters replaced, %llu feature "
-        "levels raised, %llu commands "
-        "above the level, %llu tasks given out, %llu completed, %llu steps and signals, "
+        "levels raised, %llu upgrades, %llu commands executed at the base level, %llu above it, "
+        "%llu refused for their level, %llu tasks given out, %llu completed, %llu steps and "
+        "signals, "
         "%llu temporary members left, %llu "
         "were killed, %llu torn log ends, %llu doubts, %llu repairs, %llu postponed, %llu "
         "diverged\n",
@@ -406,10 +416,11 @@ void run_print_counts(const struct cluster_counts *counts)
         (unsigned long long)counts->compared, (unsigned long long)counts->histories,
         (unsigned long long)counts->changes, (unsigned long long)counts->configurations,
         (unsigned long long)counts->replaced, (unsigned long long)counts->raised,
-        (unsigned long long)counts->unsupported, (unsigned long long)counts->given,
-        (unsigned long long)counts->completed, (unsigned long long)counts->records,
-        (unsigned long long)counts->departed, (unsigned long long)counts->killed,
-        (unsigned long long)counts->torn, (unsigned long long)counts->doubts,
-        (unsigned long long)counts->repairs, (unsigned long long)counts->postponed,
-        (unsigned long long)counts->diverged);
+        (unsigned long long)counts->upgrades, (unsigned long long)counts->at_base,
+        (unsigned long long)counts->above_base, (unsigned long long)counts->unsupported,
+        (unsigned long long)counts->given, (unsigned long long)counts->completed,
+        (unsigned long long)counts->records, (unsigned long long)counts->departed,
+        (unsigned long long)counts->killed, (unsigned long long)counts->torn,
+        (unsigned long long)counts->doubts, (unsigned long long)counts->repairs,
+        (unsigned long long)counts->postponed, (unsigned long long)counts->diverged);
 }

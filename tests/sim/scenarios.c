@@ -455,7 +455,7 @@ static void prepare(const struct stage *s)
 
     cluster_quiet(s->cluster, true);
     cluster_calm(s->cluster);
-    while (s->cluster->last_level < FEATURE_LEVEL &&
+    while (s->cluster->state_level < FEATURE_LEVEL &&
            keep_waiting(s, since_ms, "the newest feature level")) {
     }
     cluster_run(s->cluster, SETTLE_MS);

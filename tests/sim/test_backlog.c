@@ -16,10 +16,10 @@
 #define RUN_MS  5000u
 #define STEP_MS 10u
 
-static struct sim_fixture open_at_level(unsigned feature_level, unsigned *leader)
+static struct sim_fixture open_cluster(unsigned *leader)
 {
     const struct cluster_options options = {.n_nodes = NODES,
-                                            .feature_level = feature_level,
+                                            .feature_level = FEATURE_LEVEL,
                                             .client_period_ms = 10,
                                             .snapshot_threshold_bytes = MANY_BYTES};
     struct sim_fixture f = sim_fixture_open_with(&options);
@@ -58,7 +58,7 @@ static void a_slow_member_keeps_up_whether_it_leads_or_not(void **state)
     (void)state;
     for (unsigned node = 0; node < NODES; node++) {
         unsigned leader;
-        struct sim_fixture f = open_at_level(FEATURE_LEVEL, &leader);
+        struct sim_fixture f = open_cluster(&leader);
 
         /* Entries behind a stalled message would count, but no member can report them. */
         cluster_calm(f.cluster);
@@ -68,21 +68,10 @@ static void a_slow_member_keeps_up_whether_it_leads_or_not(void **state)
     }
 }
 
-/* It would end the connection on which a frame comes that it does not know. */
-static void a_leader_of_the_first_level_is_not_told(void **state)
-{
-    unsigned leader;
-    struct sim_fixture f = open_at_level(FEATURE_LEVEL_FIRST, &leader);
-
-    (void)state;
-    assert_true(longest_backlog_ms(&f, (leader + 1) % NODES) > BACKLOG_HOPELESS_MS);
-    sim_fixture_close(&f);
-}
-
 static void a_member_that_executes_nothing_is_not_waited_for(void **state)
 {
     unsigned leader;
-    struct sim_fixture f = open_at_level(FEATURE_LEVEL, &leader);
+    struct sim_fixture f = open_cluster(&leader);
     uint64_t usual = entries_in_a_run(&f);
 
     (void)state;
@@ -121,7 +110,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_slow_member_keeps_up_whether_it_leads_or_not),
-        cmocka_unit_test(a_leader_of_the_first_level_is_not_told),
         cmocka_unit_test(a_member_that_executes_nothing_is_not_waited_for),
         cmocka_unit_test(the_slowest_member_decides_for_as_long_as_it_is_heard),
         cmocka_unit_test(no_member_gets_more_than_the_longest_delay),

@@ -25,10 +25,10 @@
 
 enum loss { FLIPPED_BIT, MISSING_SEGMENT, REVERTED };
 
-static struct sim_fixture open_cluster(uint64_t seed, unsigned n_nodes, unsigned feature_level)
+static struct sim_fixture open_cluster(uint64_t seed, unsigned n_nodes)
 {
     const struct cluster_options options = {.n_nodes = n_nodes,
-                                            .feature_level = feature_level,
+                                            .feature_level = FEATURE_LEVEL,
                                             .client_period_ms = 20,
                                             .snapshot_threshold_bytes = MANY_BYTES};
     struct sim_fixture f = {.sim = sim_open(seed)};
@@ -67,7 +67,7 @@ static void a_leader_returns_after_every_power_cut(void **state)
 
     (void)state;
     for (uint64_t seed = 1; seed <= CUT_SEEDS; seed++) {
-        struct sim_fixture f = open_cluster(seed, seed % 4 == 0 ? 5 : 3, FEATURE_LEVEL);
+        struct sim_fixture f = open_cluster(seed, seed % 4 == 0 ? 5 : 3);
         struct cluster_counts counts;
 
         for (unsigned cut = 0; cut < CUTS; cut++) {
@@ -139,7 +139,7 @@ static void a_voter_that_lost_entries_waits_for_the_other_copy(void **state)
 {
     (void)state;
     for (uint64_t seed = 0; seed < (uint64_t)3 * LOSS_SEEDS; seed++) {
-        struct sim_fixture f = open_cluster(seed + 1, 3, FEATURE_LEVEL);
+        struct sim_fixture f = open_cluster(seed + 1, 3);
         const struct roles roles = lose_while_another_lags(&f, (enum loss)(seed % 3));
         struct cluster_counts counts;
 
@@ -165,19 +165,10 @@ static void assert_writes_are_lost(struct sim_fixture *f)
     sim_close(f->sim);
 }
 
-/* These two show that the scenario endangers acknowledged writes. */
-static void without_doubt_a_reverted_voter_loses_writes(void **state)
-{
-    struct sim_fixture f = open_cluster(1, 3, FEATURE_LEVEL_DAMAGE - 1);
-
-    (void)state;
-    (void)lose_while_another_lags(&f, REVERTED);
-    assert_writes_are_lost(&f);
-}
-
+/* This also shows that the scenario endangers acknowledged writes. */
 static void an_operator_can_accept_the_loss(void **state)
 {
-    struct sim_fixture f = open_cluster(1, 3, FEATURE_LEVEL);
+    struct sim_fixture f = open_cluster(1, 3);
     const struct roles roles = lose_while_another_lags(&f, REVERTED);
 
     (void)state;
@@ -189,7 +180,7 @@ static void an_operator_can_accept_the_loss(void **state)
 
 static void doubt_ends_when_all_voters_stay_without_a_leader(void **state)
 {
-    struct sim_fixture f = open_cluster(1, 3, FEATURE_LEVEL);
+    struct sim_fixture f = open_cluster(1, 3);
     const struct roles roles = lose_while_another_lags(&f, MISSING_SEGMENT);
 
     (void)state;
@@ -290,7 +281,7 @@ static void the_same_leader_sends_lost_entries_again(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= LOSS_SEEDS; seed++) {
-        struct sim_fixture f = open_cluster(seed, 3, FEATURE_LEVEL);
+        struct sim_fixture f = open_cluster(seed, 3);
         const unsigned leader = sim_fixture_run_to_leader(&f, 0, FAILOVER_MS);
         const unsigned victim = (leader + 1) % 3;
         const uint64_t term = cluster_term(f.cluster, leader);
@@ -317,7 +308,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_leader_returns_after_every_power_cut),
         cmocka_unit_test(a_voter_that_lost_entries_waits_for_the_other_copy),
-        cmocka_unit_test(without_doubt_a_reverted_voter_loses_writes),
         cmocka_unit_test(an_operator_can_accept_the_loss),
         cmocka_unit_test(doubt_ends_when_all_voters_stay_without_a_leader),
         cmocka_unit_test(a_voter_that_lost_a_change_of_voters_elects_the_newest_log),

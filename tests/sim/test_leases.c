@@ -45,7 +45,7 @@ static void run(struct fixture *f, uint64_t ms)
 static struct fixture open_crowd_at(unsigned n_nodes, unsigned n_leases, struct distance distance)
 {
     const struct cluster_options options = {.n_nodes = n_nodes,
-                                            .has_churn = true, /* So the feature level rises. */
+                                            .has_churn = true,
                                             .feature_level = FEATURE_LEVEL,
                                             .client_period_ms = 1000,
                                             .snapshot_threshold_bytes = MANY_BYTES,

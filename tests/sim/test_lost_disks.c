@@ -33,7 +33,6 @@ struct fixture {
     unsigned dead; /* A leader that crashed. */
     uint64_t revived_ms;
     bool was_asked;
-    enum member_change_kind kind; /* What the empty node asks for. */
 };
 
 static struct fixture open_with(uint64_t seed, unsigned n_nodes, bool has_invited_joiners)
@@ -44,8 +43,7 @@ static struct fixture open_with(uint64_t seed, unsigned n_nodes, bool has_invite
                                             .client_period_ms = 100,
                                             .snapshot_threshold_bytes = MANY_BYTES,
                                             .has_invited_joiners = has_invited_joiners};
-    struct fixture f = {
-        .seed = seed, .n_nodes = n_nodes, .dead = NOBODY, .kind = MEMBER_CHANGE_REPLACE};
+    struct fixture f = {.seed = seed, .n_nodes = n_nodes, .dead = NOBODY};
 
     f.sim = sim_open(seed);
     f.cluster = cluster_open(f.sim, &options);
@@ -85,7 +83,7 @@ static void trouble_leader(struct fixture *f)
 /* What the process of an empty node does all the time: ask one of the others. */
 static void ask_for_place(struct fixture *f, unsigned lost)
 {
-    struct member_change change = {.kind = f->kind, .wanted = MEMBER_AUTO};
+    struct member_change change = {.kind = MEMBER_CHANGE_REPLACE, .wanted = MEMBER_AUTO};
     unsigned via = (lost + sim_between(f->sim, 1, f->n_nodes - 1)) % f->n_nodes;
 
     if (!cluster_is_alive(f->cluster, via) ||
@@ -138,23 +136,6 @@ static void empty_nodes_take_the_places_of_lost_ones(void **state)
         run(&f, 0);
         close_cluster(&f);
     }
-}
-
-static void a_repair_of_release_5_is_refused(void **state)
-{
-    struct fixture f = open_with(4711, 3, false);
-
-    (void)state;
-    run(&f, 2000);
-    cluster_lose_disk(f.cluster, 0);
-    for (f.kind = MEMBER_CHANGE_REPAIR_LOG; f.kind <= MEMBER_CHANGE_REPAIR_STATE; f.kind++) {
-        ask_for_place(&f, 0);
-        run(&f, 2000);
-        assert_int_equal(cluster_change(f.cluster)->reason, MEMBER_REASON_VERSION);
-        assert_non_null(strstr(cluster_change(f.cluster)->text, "--replace-lost"));
-    }
-    assert_false(cluster_is_alive(f.cluster, 0));
-    close_cluster(&f);
 }
 
 static void assert_no_warning_about(const struct fixture *f, unsigned observer, unsigned node)
@@ -259,7 +240,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(empty_nodes_take_the_places_of_lost_ones),
-        cmocka_unit_test(a_repair_of_release_5_is_refused),
         cmocka_unit_test(a_new_member_is_not_called_silent),
         cmocka_unit_test(a_new_member_has_the_same_time_to_appear),
         cmocka_unit_test(an_invitation_is_not_enough),

@@ -50,6 +50,8 @@ static void nothing_acknowledged_is_lost_doubled_or_reordered(void **state)
     assert_true(sum.changes > 0);
     assert_true(sum.configurations > 0);
     assert_true(sum.raised > 0);
+    assert_true(sum.at_base > 0);
+    assert_true(sum.above_base > 0);
     assert_true(sum.unsupported > 0);
 }
 
@@ -471,10 +473,17 @@ static void a_leader_that_hears_no_clock_but_its_own_waits(void **state)
     for (unsigned i = 0; i < 3; i++) {
         cluster_crash(f.cluster, i);
     }
-    cluster_break_all_connections(f.cluster);
     cluster_run(f.cluster, 100); /* A message of the old leader is lost with its connection. */
+    /* Votes need an exchange of condition frames. The clock reports from then become outdated. */
     for (unsigned i = 0; i < 3; i++) {
+        cluster_mute(f.cluster, i, true);
         cluster_restart(f.cluster, i);
+    }
+    cluster_run(f.cluster, 1000);
+    cluster_break_all_connections(f.cluster);
+    cluster_run(f.cluster, 6000);
+    for (unsigned i = 0; i < 3; i++) {
+        cluster_mute(f.cluster, i, false);
     }
     leader = sim_fixture_run_to_leader(&f, 0, 2000);
     cluster_jump_clock(f.cluster, leader, HOUR_MS);

@@ -143,6 +143,7 @@ static void conflicting_lists_cause_few_handovers(void **state)
 
     (void)state;
     cluster_quiet(f.cluster, true);
+    cluster_calm(f.cluster); /* In an hour, a random stall can cause an election. */
     cluster_run(f.cluster, HOUR_MS);
 
     /* Both wait 1, 2, 4 and 8 minutes, and the first one 16. */
