@@ -14,8 +14,9 @@
 #include "tests/lib/load/under_load.h"
 
 #define EXIT_OUTDATED  5
-#define EARLIER_LEVEL  7
-#define LATER_LEVEL    8
+#define BASE_LEVEL     7
+#define EARLIER_LEVEL  8
+#define LATER_LEVEL    9
 #define LEVEL          "holdfast_feature_level"
 #define JOINER         CLUSTER_NODES
 #define LOOKS_AT_LEVEL test_rounds(10, 20)
@@ -29,12 +30,12 @@ static void await_level(struct under_load *f, unsigned level)
     }
 }
 
-static void assert_stays_at_earlier_level(struct under_load *f)
+static void assert_stays_at(struct under_load *f, unsigned level)
 {
-    await_level(f, EARLIER_LEVEL);
+    await_level(f, level);
     for (unsigned look = 0; look < LOOKS_AT_LEVEL; look++) {
         for (unsigned i = 0; i < CLUSTER_NODES; i++) {
-            assert_int_equal(expect_metric(&f->cluster.nodes[i], LEVEL), EARLIER_LEVEL);
+            assert_int_equal(expect_metric(&f->cluster.nodes[i], LEVEL), level);
         }
         pause_ms(100);
     }
@@ -80,7 +81,7 @@ static void the_level_rises_with_the_last_node_and_the_earlier_program_is_refuse
 
     under_load_install(f, 0, later_program());
     under_load_install(f, 1, later_program());
-    assert_stays_at_earlier_level(f);
+    assert_stays_at(f, EARLIER_LEVEL);
     under_load_install(f, 1, NULL); /* Up to here one may go back. */
     under_load_install(f, 1, later_program());
     under_load_install(f, 2, later_program());
@@ -119,14 +120,39 @@ static void a_node_that_holds_back_holds_the_cluster(void **state)
     struct under_load *f = *state;
 
     f->cluster.nodes[2].extra[0] = "--feature-level";
-    f->cluster.nodes[2].extra[1] = "7";
+    f->cluster.nodes[2].extra[1] = "8";
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         under_load_install(f, i, later_program());
     }
-    assert_stays_at_earlier_level(f);
+    assert_stays_at(f, EARLIER_LEVEL);
     f->cluster.nodes[2].extra[0] = NULL;
     under_load_install(f, 2, later_program());
     await_level(f, LATER_LEVEL);
+    under_load_verify(f);
+    f->passed = true;
+}
+
+static int setup_at_base_level(void **state)
+{
+    struct under_load *f = under_load_prepare();
+
+    *state = f;
+    f->cluster.nodes[2].extra[0] = "--feature-level";
+    f->cluster.nodes[2].extra[1] = "7";
+    assert_true(cluster_start(&f->cluster));
+    under_load_begin(f);
+    return 0;
+}
+
+static void a_cluster_serves_at_the_base_level_until_it_is_no_longer_held(void **state)
+{
+    struct under_load *f = *state;
+
+    assert_stays_at(f, BASE_LEVEL);
+    under_load_goes_on(f);
+    f->cluster.nodes[2].extra[0] = NULL;
+    under_load_install(f, 2, NULL);
+    await_level(f, EARLIER_LEVEL);
     under_load_verify(f);
     f->passed = true;
 }
@@ -163,7 +189,7 @@ static void within_the_delay_all_nodes_may_go_back(void **state)
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         under_load_install(f, i, later_program());
     }
-    assert_stays_at_earlier_level(f);
+    assert_stays_at(f, EARLIER_LEVEL);
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         under_load_install(f, i, NULL);
     }
@@ -190,7 +216,7 @@ static void an_earlier_program_is_not_taken_in(void **state)
     assert_true(cluster_start_node(&f->cluster, JOINER));
     assert_true(process_await(&joiner->process));
     expect_log_soon(joiner,
-                    "the cluster uses feature level 8, but \"n4\" only supports levels up to 7");
+                    "the cluster uses feature level 9, but \"n4\" only supports levels up to 8");
     joiner->daemon = later_program();
     assert_true(cluster_start_node(&f->cluster, JOINER));
     assert_true(cluster_wait_node_ready(&f->cluster, JOINER));
@@ -205,6 +231,9 @@ int main(void)
         TEST(the_level_rises_with_the_last_node_and_the_earlier_program_is_refused),
         cmocka_unit_test(a_new_cluster_is_ready_only_at_its_feature_level),
         TEST(a_node_that_holds_back_holds_the_cluster),
+        cmocka_unit_test_setup_teardown(
+            a_cluster_serves_at_the_base_level_until_it_is_no_longer_held, setup_at_base_level,
+            under_load_teardown),
         cmocka_unit_test_setup_teardown(within_the_delay_all_nodes_may_go_back,
                                         setup_with_long_delay, under_load_teardown),
         cmocka_unit_test_setup_teardown(the_level_rises_after_the_delay, setup_with_short_delay,

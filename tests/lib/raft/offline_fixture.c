@@ -17,6 +17,7 @@
 #include "base/core/wire.h"
 #include "raft/log/segments.h"
 #include "storage/machine/rebase.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/snapshot/image_export.h"
 #include "tests/lib/base/scratch.h"

@@ -21,6 +21,7 @@
 #include "base/os/log.h"
 #include "raft/net/peer.h"
 #include "raft/seam/transport.h"
+#include "storage/schema/feature.h"
 #include "tests/lib/base/patience.h"
 
 /* --- The nodes --- */
@@ -242,8 +243,11 @@ int peer_setup(void **state)
     assert_int_equal(uv_timer_init(&f->loop, &f->deadline), 0);
     restart_patience(f);
     for (unsigned i = 0; i < 2; i++) {
-        f->nodes[i] = (struct peer_node){
-            .fixture = f, .id = i + 1, .cluster_id = PEER_UUID, .identity = IDENTITY_MEMBER};
+        f->nodes[i] = (struct peer_node){.fixture = f,
+                                         .id = i + 1,
+                                         .cluster_id = PEER_UUID,
+                                         .identity = IDENTITY_MEMBER,
+                                         .feature_level = FEATURE_LEVEL};
         peer_open_node(&f->nodes[i], "127.0.0.1:0");
     }
     *state = f;
@@ -331,6 +335,7 @@ struct frame peer_good_hello(enum frame_purpose purpose)
         .peer_address = slice_of_string("127.0.0.1:1"),
         .api_address = slice_of_string("127.0.0.1:2"),
         .version = slice_of_string("0"),
+        .feature_level = FEATURE_LEVEL,
     };
     return frame;
 }

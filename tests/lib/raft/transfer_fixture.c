@@ -13,6 +13,7 @@
 #include <cmocka.h>
 
 #include "base/os/files.h"
+#include "storage/schema/feature.h"
 
 struct transfer_fixture *transfer_current;
 
@@ -203,7 +204,6 @@ int transfer_setup(void **state)
     assert_int_equal(peer_setup((void **)&f->peer), 0);
     peer_meet(f->peer);
     f->peer->nodes[0].on_bulk = on_bulk;
-    f->peer->nodes[0].feature_level = FEATURE_LEVEL;
     f->state = state_new();
     open_journal(f);
     (void)snprintf(f->installed, sizeof f->installed, "%s/installed", f->state->directory);

@@ -340,7 +340,7 @@ static void a_broken_bundle_is_refused_and_stays_refused(void **state)
 static void what_the_cluster_does_not_know_yet_is_sent_again_later(void **state)
 {
     struct fixture *f = *state;
-    struct operation operation = {.kind = OPERATION_SESSION_CHECK, .preconditions.has_epoch = true};
+    struct operation operation = {.kind = OPERATION_SESSION_GET};
     struct command command = {.n_operations = 1, .operations = &operation};
     struct buffer encoded = BUFFER_EMPTY;
     struct buffer bundle = BUFFER_EMPTY;
@@ -352,7 +352,7 @@ static void what_the_cluster_does_not_know_yet_is_sent_again_later(void **state)
     command_encode(&command, &encoded);
     bundle_add_command(&bundle, buffer_slice(&encoded));
     bundle_finish(&bundle, offset, 1);
-    assert_false(proposer_accept(&f->proposer, PRECONDITIONS_EPOCH_LEVEL - 1, PEER,
+    assert_false(proposer_accept(&f->proposer, command_feature_level(&command) - 1, PEER,
                                  buffer_slice(&bundle), NOW_MS, &refusal));
     assert_int_equal(refusal, REFUSAL_BUSY);
     assert_int_equal(f->proposer.bytes, 0);
@@ -361,7 +361,7 @@ static void what_the_cluster_does_not_know_yet_is_sent_again_later(void **state)
     offset = bundle_begin(&bundle, PEER, BOOT, 2);
     bundle_add_command(&bundle, buffer_slice(&encoded));
     bundle_finish(&bundle, offset, 1);
-    assert_true(proposer_accept(&f->proposer, PRECONDITIONS_EPOCH_LEVEL, PEER,
+    assert_true(proposer_accept(&f->proposer, command_feature_level(&command), PEER,
                                 buffer_slice(&bundle), NOW_MS, &refusal));
     buffer_close(&bundle);
     buffer_close(&encoded);

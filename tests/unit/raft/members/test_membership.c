@@ -613,6 +613,20 @@ static void one_that_has_just_joined_may_be_promoted(void **state)
     assert_refused(f, MEMBER_REASON_QUORUM, "unavailable: n3 (no contact for 12 s). Restart");
 }
 
+static void a_reserved_kind_of_change_is_refused(void **state)
+{
+    struct fixture *f = *state;
+
+    for (unsigned kind = MEMBER_CHANGE_REPLACE + 1; kind < MEMBER_CHANGE_ACCEPT_TIME; kind++) {
+        f->change = (struct member_change){.kind = kind, .name = "n2"};
+
+        membership_judge(&f->table, &f->view, &f->change, 2, &f->judgement);
+
+        assert_int_equal(f->judgement.verdict, MEMBERSHIP_REFUSED);
+        assert_int_equal(f->judgement.reason, MEMBER_REASON_VERSION);
+    }
+}
+
 static void the_feature_level_is_what_all_know(void **state)
 {
     struct fixture *f = *state;
@@ -916,6 +930,7 @@ int main(void)
         TEST(what_others_wait_for_is_counted),
         TEST(only_one_that_is_well_becomes_a_voter),
         TEST(one_that_has_just_joined_may_be_promoted),
+        TEST(a_reserved_kind_of_change_is_refused),
         TEST(the_feature_level_is_what_all_know),
         TEST(the_feature_level_waits_for_all_to_be_there),
         TEST(a_removal_is_done_when_it_is_out_and_stays_so),

@@ -126,21 +126,17 @@ static void a_member_that_takes_over_is_named(void **state)
     assert_int_equal(id_of(writers_current(status, BUCKET)), 2);
 }
 
-static void a_member_that_lags_does_not_write_from_level_4_on(void **state)
+static void a_member_that_lags_does_not_write(void **state)
 {
     struct node_status *status = *state;
 
     (void)give(status, 2, BUCKET);
     (void)give(status, 3, BUCKET);
-    status->feature_level = 4;
     status->members[1].lag_ms = 9999;
     assert_int_equal(id_of(writers_chosen(status, BUCKET)), 2);
 
     status->members[1].lag_ms++;
     assert_int_equal(id_of(writers_chosen(status, BUCKET)), 3);
-
-    status->feature_level = 3;
-    assert_int_equal(id_of(writers_chosen(status, BUCKET)), 2);
 }
 
 static void the_lag_is_that_of_the_member_that_knows_most(void **state)
@@ -207,7 +203,7 @@ int main(void)
         TEST(an_unhealthy_member_writes_only_if_no_other_can),
         TEST(an_earlier_program_is_chosen_only_if_it_chooses_itself),
         TEST(a_member_that_takes_over_is_named),
-        TEST(a_member_that_lags_does_not_write_from_level_4_on),
+        TEST(a_member_that_lags_does_not_write),
         TEST(the_lag_is_that_of_the_member_that_knows_most),
         TEST(the_lag_grows_while_the_only_writer_is_silent),
         TEST(members_that_lack_a_target_are_named),

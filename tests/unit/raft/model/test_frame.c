@@ -66,7 +66,6 @@ static struct frame example(enum frame_type type)
     case FRAME_BOOTSTRAP_COMMITTED:
         fill_bootstrap(&frame.bootstrap);
         break;
-    case FRAME_CONDITION:
     case FRAME_CONDITION_HISTORY:
         frame.condition = (struct frame_condition){.kept_index = 3,
                                                    .seen_index = 4,
@@ -118,9 +117,6 @@ static struct frame example(enum frame_type type)
     case FRAME_STATE_ASK:
         frame.state_ask.min_index = 7;
         break;
-    case FRAME_STATE_RESUME:
-        frame.state_ask = (struct frame_state_ask){.min_index = 7, .index = 5};
-        break;
     case FRAME_STEPS_ASK:
     case FRAME_STEPS:
         frame.steps = (struct frame_steps){.after = 1,
@@ -154,7 +150,6 @@ static struct frame example(enum frame_type type)
     case FRAME_SURVEY_ANSWER:
         frame.survey = (struct frame_survey){.number = 7, .report = slice_of_string("report")};
         break;
-    case FRAME_DUTIES:
     case FRAME_DUTIES_RETENTION:
         frame.duties = (struct member_duties){
             .retention_ms = 7,
@@ -246,6 +241,14 @@ static struct frame example(enum frame_type type)
     return frame;
 }
 
+static unsigned next_type(unsigned type)
+{
+    do {
+        type++;
+    } while (type < FRAME_TYPES && !frame_type_is_known(type));
+    return type;
+}
+
 /* Give @body, which starts with the type, a header that fits it. */
 static void wrap(struct slice body, struct buffer *frame)
 {
@@ -306,23 +309,20 @@ static void every_type_is_as_it_was(void **state)
         [FRAME_JOIN_OFFER_KEYS] = "join_offer_keys",
         [FRAME_CHANGE_ASK_INVITED] = "change_ask_invited",
         [FRAME_BACKLOG] = "backlog",
-        [FRAME_STATE_RESUME] = "state_resume",
         [FRAME_STEPS_ASK] = "steps_ask",
         [FRAME_STEPS] = "steps",
         [FRAME_STATUS_STEPS] = "status_steps",
-        [FRAME_DUTIES] = "duties",
         [FRAME_SURVEY_ASK] = "survey_ask",
         [FRAME_SURVEY_ANSWER] = "survey_answer",
         [FRAME_BACKUP_ASK] = "backup_ask",
         [FRAME_STATE_WATCH] = "state_watch",
         [FRAME_STATE_WORKING] = "state_working",
         [FRAME_DUTIES_RETENTION] = "duties_retention",
-        [FRAME_CONDITION] = "condition",
         [FRAME_CONDITION_HISTORY] = "condition_history",
     };
 
     (void)state;
-    for (unsigned type = FRAME_NONE + 1; type < FRAME_TYPES; type++) {
+    for (unsigned type = FRAME_NONE + 1; type < FRAME_TYPES; type = next_type(type)) {
         struct frame frame = example(type);
         struct buffer bytes = BUFFER_EMPTY;
         struct buffer again = BUFFER_EMPTY;
@@ -418,7 +418,7 @@ static void any_flipped_bit_is_noticed(void **state)
 static void a_body_cut_anywhere_is_refused(void **state)
 {
     (void)state;
-    for (unsigned type = FRAME_NONE + 1; type < FRAME_TYPES; type++) {
+    for (unsigned type = FRAME_NONE + 1; type < FRAME_TYPES; type = next_type(type)) {
         struct frame frame = example(type);
         struct buffer bytes = BUFFER_EMPTY;
         struct slice body;
@@ -436,9 +436,9 @@ static void a_body_cut_anywhere_is_refused(void **state)
     }
 }
 
-static void an_unknown_type_is_unsupported(void **state)
+static void an_unknown_or_reserved_type_is_unsupported(void **state)
 {
-    const uint8_t types[] = {FRAME_NONE, FRAME_TYPES, 255};
+    const uint8_t types[] = {FRAME_NONE, 36, 40, 47, FRAME_TYPES, 255};
 
     (void)state;
     for (size_t i = 0; i < sizeof types; i++) {
@@ -616,7 +616,7 @@ int main(void)
         cmocka_unit_test(hello_carries_every_field),
         cmocka_unit_test(any_flipped_bit_is_noticed),
         cmocka_unit_test(a_body_cut_anywhere_is_refused),
-        cmocka_unit_test(an_unknown_type_is_unsupported),
+        cmocka_unit_test(an_unknown_or_reserved_type_is_unsupported),
         cmocka_unit_test(the_size_is_unknown_until_four_bytes_are_there),
         cmocka_unit_test(a_frame_beyond_the_limit_is_too_large),
         cmocka_unit_test(a_part_lies_within_its_piece),

@@ -5,10 +5,12 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <string.h>
 
 #include <cmocka.h>
 
 #include "raft/net/peer.h"
+#include "storage/schema/feature.h"
 #include "tests/lib/raft/peer_fixture.h"
 
 struct outcome {
@@ -16,6 +18,7 @@ struct outcome {
     enum status status;
     struct channel *channel;
     enum frame_type answer;
+    struct error error;
 };
 
 static struct outcome outcome;
@@ -47,6 +50,8 @@ static void on_dialled(void *data, struct channel *channel, const struct frame_h
     if (channel != NULL) {
         assert_int_equal(welcome->id, 1);
         channel_set_owner(channel, &answer_events, NULL);
+    } else {
+        outcome.error = *error;
     }
 }
 
@@ -123,6 +128,64 @@ static void dialling_tells_why_it_failed(void **state)
     assert_int_equal(begin(f, "nowhere", PURPOSE_CONTROL, &started), STATUS_INVALID);
 }
 
+/* --- The base level --- */
+
+/* Prepare node 1 for calls from node 2, without a control connection that node 2 makes itself. */
+static void expect_calls(struct peer_fixture *f)
+{
+    const uint64_t caller = 2;
+
+    peers_set(f->nodes[0].peers, &caller, 1);
+}
+
+static void assert_too_old_for_every_purpose(struct peer_fixture *f)
+{
+    expect_calls(f);
+    for (unsigned purpose = PURPOSE_RAFT; purpose <= PURPOSE_JOIN; purpose++) {
+        assert_int_equal(dial(f, f->nodes[0].address, purpose), STATUS_UNSUPPORTED);
+        assert_non_null(strstr(outcome.error.text, "node n (version 0) is too old"));
+        assert_non_null(strstr(outcome.error.text, "stop all nodes"));
+        assert_non_null(strstr(outcome.error.text, "start them with the new version"));
+    }
+}
+
+static void a_caller_below_the_base_level_is_refused_and_told_why(void **state)
+{
+    struct peer_fixture *f = *state;
+
+    f->nodes[1].feature_level = FEATURE_LEVEL_BASE - 1;
+
+    assert_too_old_for_every_purpose(f);
+    assert_non_null(strstr(outcome.error.text, "refused: "));
+    assert_int_equal(f->nodes[0].hellos, 0);
+}
+
+static void a_called_node_below_the_base_level_is_refused(void **state)
+{
+    struct peer_fixture *f = *state;
+
+    f->nodes[0].feature_level = FEATURE_LEVEL_BASE - 1;
+
+    assert_too_old_for_every_purpose(f);
+    assert_null(strstr(outcome.error.text, "refused: ")); /* The caller has decided. */
+}
+
+static void nodes_of_the_base_level_connect_for_every_purpose(void **state)
+{
+    struct peer_fixture *f = *state;
+
+    f->nodes[0].feature_level = FEATURE_LEVEL_BASE;
+    f->nodes[1].feature_level = FEATURE_LEVEL_BASE;
+    expect_calls(f);
+
+    for (unsigned purpose = PURPOSE_RAFT; purpose <= PURPOSE_JOIN; purpose++) {
+        assert_int_equal(dial(f, f->nodes[0].address, purpose), STATUS_OK);
+        channel_close(outcome.channel);
+    }
+}
+
+/* --- Addresses --- */
+
 /* Without the guard, the node would answer itself with STATUS_MISMATCH. */
 static void a_member_is_not_dialled_at_the_own_address(void **state)
 {
@@ -179,6 +242,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_node_that_forms_is_answered_on_its_own_connection),
         TEST(dialling_tells_why_it_failed),
+        TEST(a_caller_below_the_base_level_is_refused_and_told_why),
+        TEST(a_called_node_below_the_base_level_is_refused),
+        TEST(nodes_of_the_base_level_connect_for_every_purpose),
         TEST(a_member_is_not_dialled_at_the_own_address),
         TEST(a_node_that_listens_on_all_addresses_dials_none_of_them),
         TEST(a_canceled_dial_says_nothing),

@@ -72,9 +72,9 @@ static void large_frames_arrive_whole(void **state)
 /* So is any type that is added, until it is named here. */
 static bool is_control(unsigned type)
 {
-    return type >= FRAME_FORWARD && type != FRAME_JOIN_OFFER_KEYS &&
+    return frame_type_is_known(type) && type >= FRAME_FORWARD && type != FRAME_JOIN_OFFER_KEYS &&
            (type < FRAME_JOIN_OFFER || type > FRAME_STATE_PIECE) &&
-           (type < FRAME_STATE_RESUME || type > FRAME_STEPS) &&
+           (type < FRAME_STEPS_ASK || type > FRAME_STEPS) &&
            (type < FRAME_BACKUP_ASK || type > FRAME_STATE_WORKING);
 }
 

@@ -101,18 +101,6 @@ static bool is_ready(void *data)
     return ready;
 }
 
-/* Invitations travel in frames that only members of level 2 know. */
-static bool has_level(void *data)
-{
-    struct node_status *status = memory_new(sizeof *status);
-    bool has;
-
-    node_status(((const struct member *)data)->node, status);
-    has = status->causes == 0 && status->feature_level >= 2;
-    free(status);
-    return has;
-}
-
 static int setup(void **state)
 {
     struct fixture *f = calloc(1, sizeof *f);
@@ -130,7 +118,7 @@ static int setup(void **state)
     assert_int_equal(authority_file_store(f->leader.authority, authority, NULL), STATUS_OK);
     (void)snprintf(cluster, sizeof cluster, "n1=%s", f->leader.address);
     open_node(&f->leader, "n1", cluster, NULL);
-    assert_true(await_condition(has_level, &f->leader));
+    assert_true(await_condition(is_ready, &f->leader));
     invitation_make(authority, "n2", clock_wall_ms() / 1000 + HOUR_S, &invitation);
     invitation_write(&invitation, f->text);
     invitation_identify(&invitation, f->identity);

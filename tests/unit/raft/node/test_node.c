@@ -44,6 +44,7 @@ struct fixture {
     char cluster[128];
     char authority[SCRATCH_BYTES + 16]; /* Empty: there is none. */
     unsigned n_nodes;
+    unsigned feature_level; /* That the nodes can execute. */
     unsigned
         election_timeout_ms; /* 0: the default, with which the leader may change at any time. */
     struct node *nodes[NODES];
@@ -106,7 +107,7 @@ static enum status try_open(struct fixture *f, unsigned i, const char *cluster, 
         .api_address = "127.0.0.1:7080",
         .initial_cluster = cluster,
         .version = "1.2.3",
-        .feature_level = FEATURE_LEVEL,
+        .feature_level = f->feature_level,
         .election_timeout_ms = f->election_timeout_ms,
         .free_disk_floor_bytes = 1,
         .authority = f->authority[0] == '\0' ? NULL : f->authority,
@@ -307,6 +308,7 @@ static int set_up(void **state, unsigned n_nodes)
 
     assert_non_null(f);
     f->n_nodes = n_nodes;
+    f->feature_level = FEATURE_LEVEL;
     scratch_directory(f->base, "node");
     for (unsigned i = 0; i < n_nodes; i++) {
         size_t used = strlen(f->cluster);
@@ -528,6 +530,61 @@ static void a_single_node_is_a_cluster(void **state)
     assert_true(is_there(f, 0, "alone"));
 }
 
+static bool has_raft_file(const struct fixture *f, const char *name)
+{
+    char path[160];
+
+    (void)snprintf(path, sizeof path, "%s/n1/raft/%s", f->base, name);
+    return access(path, F_OK) == 0;
+}
+
+static bool identity_has_checksum(const struct fixture *f)
+{
+    char path[160];
+    char text[4096] = "";
+    FILE *file;
+
+    (void)snprintf(path, sizeof path, "%s/n1/identity", f->base);
+    file = fopen(path, "r");
+    assert_non_null(file);
+    assert_true(fread(text, 1, sizeof text - 1, file) > 0);
+    assert_int_equal(fclose(file), 0);
+    return strstr(text, "checksum") != NULL;
+}
+
+static bool has_files_of_the_base_level(struct fixture *f, void *data)
+{
+    (void)data;
+    return has_raft_file(f, "reached") && has_raft_file(f, "terms") && identity_has_checksum(f);
+}
+
+static bool has_stopped_executing(struct fixture *f, void *data)
+{
+    (void)data;
+    return atomic_load(&f->n_exits) > 0;
+}
+
+/* An earlier version would leave these files outdated, so they would prevent a return to it. */
+static void a_directory_keeps_its_old_format_below_the_base_level(void **state)
+{
+    struct fixture *f = *state;
+
+    f->feature_level = FEATURE_LEVEL_BASE - 1; /* The node stops at the entry that raises it. */
+    open_node(f, 0, f->cluster);
+    run_until(f, has_stopped_executing, NULL);
+    close_node(f, 0);
+
+    assert_int_equal(f->exits[0], NODE_EXIT_OUTDATED);
+    assert_false(has_raft_file(f, "reached"));
+    assert_false(has_raft_file(f, "terms"));
+    assert_false(identity_has_checksum(f));
+
+    f->feature_level = FEATURE_LEVEL_BASE;
+    open_all(f);
+    put(f, 0, "at-base");
+    run_until(f, has_files_of_the_base_level, NULL);
+}
+
 static void while_forming_requests_come_back(void **state)
 {
     struct fixture *f = *state;
@@ -736,6 +793,7 @@ int main(void)
         THREE(the_others_go_on_without_the_leader_and_it_comes_back),
         THREE(all_start_again_with_what_they_had),
         ONE(a_single_node_is_a_cluster),
+        ONE(a_directory_keeps_its_old_format_below_the_base_level),
         THREE(while_forming_requests_come_back),
         THREE(closing_answers_what_waits),
         ONE(one_data_directory_serves_one_node_at_a_time),

@@ -16,6 +16,7 @@
 #include "storage/archive/backup/delta.h"
 #include "storage/archive/backup/full.h"
 #include "storage/archive/backup/repository_open.h"
+#include "storage/schema/feature.h"
 #include "tests/lib/base/scratch.h"
 #include "tests/lib/raft/transfer_fixture.h"
 
@@ -230,6 +231,20 @@ static void steps_come_from_the_archive_and_then_from_the_journal(void **state)
     expect_caught_up(f);
 }
 
+static void a_backup_of_the_first_level_is_continued_across_the_rise(void **state)
+{
+    struct operation raise = {.kind = OPERATION_FEATURE_RAISE, .feature_level = FEATURE_LEVEL};
+    struct transfer_fixture *f = *state;
+
+    make_full(f);
+    assert_int_equal(state_operate(f->state, &raise).first.outcome, OUTCOME_OK);
+    transfer_note_step(f);
+    write_items(f, 3);
+
+    transfer_install(f);
+    expect_caught_up(f);
+}
+
 static void a_merged_backup_may_begin_before_the_full_backup(void **state)
 {
     struct transfer_fixture *f = *state;
@@ -338,23 +353,9 @@ static void a_small_state_is_sent_as_a_snapshot(void **state)
     expect_snapshot(f);
 }
 
-static void an_earlier_program_is_asked_for_a_snapshot(void **state)
-{
-    struct transfer_fixture *f = *state;
-
-    f->peer->nodes[0].feature_level = FEATURE_LEVEL_ARCHIVE_TRANSFER - 1;
-    expect_snapshot(f);
-}
-
 static void a_backup_with_many_later_writes_is_not_sent(void **state)
 {
     make_delta(*state, TRANSFER_ITEMS / 2);
-    expect_snapshot(*state);
-}
-
-static void a_backup_of_an_early_feature_level_is_not_sent(void **state)
-{
-    make_full(*state);
     expect_snapshot(*state);
 }
 
@@ -498,9 +499,8 @@ int main(void)
         TEST(a_pruned_backup_is_replaced_by_the_next),
         TEST(any_backup_is_sent_if_no_snapshot_fits),
         TEST(a_small_state_is_sent_as_a_snapshot),
-        TEST(an_earlier_program_is_asked_for_a_snapshot),
         TEST(a_backup_with_many_later_writes_is_not_sent),
-        cmocka_unit_test_setup_teardown(a_backup_of_an_early_feature_level_is_not_sent,
+        cmocka_unit_test_setup_teardown(a_backup_of_the_first_level_is_continued_across_the_rise,
                                         setup_at_first_level, teardown),
         TEST(a_backup_must_be_newer_than_the_receiver),
         TEST(a_backup_must_be_newer_than_what_was_executed_since_the_start),

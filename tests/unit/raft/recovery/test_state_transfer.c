@@ -159,7 +159,7 @@ static void a_member_that_is_behind_too_gives_nothing(void **state)
     transfer_assert_received(f);
 }
 
-/* --- A donor that needs long for its image --- */
+/* --- A silent donor --- */
 
 #define SHORT_SILENCE_MS 900 /* The link checks it once a second. */
 
@@ -168,10 +168,10 @@ static struct slow {
     bool has_failed;
 } slow;
 
-static void on_slow_connected(void *data, const struct frame_hello *welcome)
+static void on_slow_connected(void *data)
 {
-    (void)welcome;
-    donor_link_await_work(slow.link, SHORT_SILENCE_MS, *(const uint64_t *)data);
+    (void)data;
+    donor_link_await(slow.link, SHORT_SILENCE_MS);
 }
 
 static void on_slow_failed(void *data)
@@ -187,41 +187,33 @@ static void on_slow_closed(void *data)
     slow.link = NULL;
 }
 
-/* Does the link give up a donor that says nothing, while @listed is named as a donor? */
-static bool gives_up(struct transfer_fixture *f, uint64_t listed, uint64_t limit_ms, unsigned turns)
+static bool has_given_up(struct peer_fixture *peer)
 {
+    (void)peer;
+    return slow.has_failed;
+}
+
+static void a_donor_that_says_nothing_is_given_up(void **state)
+{
+    struct transfer_fixture *f = *state;
     const struct donor_link_options options = {.loop = &f->peer->loop,
                                                .hello = &f->hello,
-                                               .data = &limit_ms,
                                                .on_connected = on_slow_connected,
                                                .on_failed = on_slow_failed};
-    struct patience patience = patience_start();
-    struct state_donor named = transfer_donor(f, 1);
+    const struct state_donor donor = transfer_donor(f, 1);
 
     slow = (struct slow){.link = donor_link_open(&options)};
-    donor_link_set_donors(slow.link, &named, 1);
+    donor_link_set_donors(slow.link, &donor, 1);
     peer_run_until(f->peer, has_guest);
-    named = transfer_donor(f, listed);
-    for (unsigned i = 0; i < turns && !slow.has_failed; i++) {
-        assert_true(patience_is_left(&patience, 0));
-        uv_sleep(10);
-        uv_update_time(&f->peer->loop);
-        donor_link_set_donors(slow.link, &named, 1);
-        (void)uv_run(&f->peer->loop, UV_RUN_NOWAIT);
-    }
+    assert_false(slow.has_failed);
+
+    peer_run_until(f->peer, has_given_up);
+
     donor_link_close(slow.link, on_slow_closed, NULL);
     while (slow.link != NULL) {
         (void)uv_run(&f->peer->loop, UV_RUN_ONCE);
     }
     peer_run_until(f->peer, was_refused);
-    return slow.has_failed;
-}
-
-static void a_donor_that_writes_its_image_is_awaited_while_it_is_heard(void **state)
-{
-    assert_false(gives_up(*state, 1, UINT32_MAX, 250));
-    assert_true(gives_up(*state, 9, UINT32_MAX, UINT32_MAX));
-    assert_true(gives_up(*state, 1, 1, UINT32_MAX));
 }
 
 /* --- Receivers out of order --- */
@@ -367,7 +359,7 @@ int main(void)
         TEST(what_was_begun_of_an_older_image_is_replaced),
         TEST(another_member_is_asked_if_one_has_nothing),
         TEST(a_member_that_is_behind_too_gives_nothing),
-        TEST(a_donor_that_writes_its_image_is_awaited_while_it_is_heard),
+        TEST(a_donor_that_says_nothing_is_given_up),
         TEST(receivers_that_are_out_of_order_are_cut_off),
         TEST(who_has_only_the_last_key_gets_nothing_more),
     };
