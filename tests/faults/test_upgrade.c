@@ -1,13 +1,10 @@
-/* Three nodes of each released commit, which is built from the history of this repository, hold
+/* Three nodes of the previous release, which is built from the history of this repository, hold
  * something of everything. They become nodes of this version one after the other, under load, and
- * everything is still there; so it is when this version restores their archive and their snapshot,
- * or finishes their prepared restore. Tasks that were in the middle of their steps then finish.
+ * everything is still there; so it is when this version restores their archive and their snapshot.
+ * Tasks that were in the middle of their steps then finish.
  *
- * Without HOLDFAST_TEST_ROUNDS, only the newest release gets all tests. With SKIP_RELEASE_TESTS, a
- * test runs only with the newest release and the oldest that it applies to. An argument selects the
- * release with that format. Prints NOT RUN where there is no history. What happens when the feature
- * level rises is in test_feature_level.c. */
-#include <glob.h>
+ * Prints NOT RUN where there is no history. platform/test_old_data opens the data of all releases,
+ * and test_feature_level.c has the other rules of feature levels. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -30,15 +27,14 @@
 #include "tests/lib/load/under_load.h"
 #include "tests/lib/storage/walked_counters.h"
 
-#define BUILD_LIMIT_S  1200
-#define NO_HISTORY     3 /* Exit status of tests/released/build. */
-#define REMOVED_NODE   CLUSTER_NODES
-#define FIRST_PREPARED 5 /* The first format with prepared restores. */
+#define BUILD_LIMIT_S 1200
+#define NO_HISTORY    3 /* Exit status of tests/released/build. */
+#define EXIT_OUTDATED 5 /* Of the daemon: the cluster's feature level is above its own. */
+#define REMOVED_NODE  CLUSTER_NODES
 
 /* The release that is upgraded from. */
 static struct {
-    struct release release;
-    bool is_newest;
+    char commit[RELEASES_COMMIT_BYTES];
     char directory[256]; /* Of its programs. */
     char daemon[300];
     char command_line[300];
@@ -67,18 +63,17 @@ static void read_reason(const char *log, char *reason, size_t size)
     (void)fclose(file); /* Only read. */
 }
 
-static void build(const struct release *release)
+static void build_release(void)
 {
     const char *place = getenv("HOLDFAST_RELEASES");
-    const char *const arguments[] = {HOLDFAST_SOURCE "/tests/released/build", release->commit,
+    const char *const arguments[] = {HOLDFAST_SOURCE "/tests/released/build", released.commit,
                                      released.directory, NULL};
     char log[300];
     struct process process;
 
-    released.release = *release;
-    released.missing[0] = '\0';
+    releases_find_previous(released.commit);
     (void)snprintf(released.directory, sizeof released.directory, "%s/%s",
-                   place == NULL ? "./tests/releases" : place, release->commit);
+                   place == NULL ? "./tests/releases" : place, released.commit);
     (void)snprintf(released.daemon, sizeof released.daemon, "%s/holdfastd", released.directory);
     (void)snprintf(released.command_line, sizeof released.command_line, "%s/holdfast",
                    released.directory);
@@ -86,12 +81,12 @@ static void build(const struct release *release)
     assert_true(process_run("/dev/null", "mkdir -p '%s' && rm -f '%s'", released.directory, log));
     assert_true(process_start(&process, arguments, NULL, log));
     if (!process_wait(&process, BUILD_LIMIT_S * 1000)) {
-        fail_msg("%.7s was not built within %u s: see %s", release->commit, BUILD_LIMIT_S, log);
+        fail_msg("%.7s was not built within %u s: see %s", released.commit, BUILD_LIMIT_S, log);
     }
     if (process_exited_with(&process, NO_HISTORY)) {
         read_reason(log, released.missing, sizeof released.missing);
     } else if (!process_exited_with(&process, 0)) {
-        fail_msg("%.7s could not be built: see %s", release->commit, log);
+        fail_msg("%.7s could not be built: see %s", released.commit, log);
     }
 }
 
@@ -106,29 +101,11 @@ static void change_members(struct cluster *cluster)
     member_remove(cluster, REMOVED_NODE);
 }
 
-/* Each format so far came with the feature level of the same number. */
-static void write_data(struct sample_data *data, const char *ns, const struct cluster_node *node)
+static void expect_level(const struct cluster *cluster, unsigned level)
 {
-    sample_data_write(data, ns, node, released.release.format);
-}
-
-static bool has_file(const struct cluster_node *node, const char *pattern)
-{
-    char path[CLUSTER_MAX_PATH + 32];
-    glob_t found;
-    bool exists;
-
-    (void)snprintf(path, sizeof path, "%s/%s", node->data_directory, pattern);
-    exists = glob(path, 0, NULL, &found) == 0;
-    globfree(&found);
-    return exists;
-}
-
-/* From format 7, a node stores its terms, and its archive records the retention. The node writes
- * both in the background, so a test must wait for them before it upgrades the node. */
-static bool has_files_of_format_7(void *node)
-{
-    return has_file(node, "raft/terms") && has_file(node, "archive/*/*/retention/*");
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        expect_metric_soon(&cluster->nodes[i], "holdfast_feature_level", level);
+    }
 }
 
 static int setup(void **state)
@@ -153,13 +130,9 @@ static int setup(void **state)
         (struct command_line){.program = released.command_line, .directory = cluster->directory};
     f->new = (struct command_line){.directory = cluster->directory};
     assert_true(cluster_start(cluster));
+    expect_level(cluster, FEATURE_LEVEL_BASE);
     change_members(cluster);
-    write_data(&f->data, "released", &cluster->nodes[0]);
-    if (released.release.format >= FEATURE_LEVEL_TERMS) {
-        for (unsigned i = 0; i < CLUSTER_NODES; i++) {
-            assert_true(await_condition(has_files_of_format_7, &cluster->nodes[i]));
-        }
-    }
+    sample_data_write(&f->data, "released", &cluster->nodes[0]);
     return 0;
 }
 
@@ -267,19 +240,6 @@ static void assert_released_command_line_works(struct fixture *f, unsigned port)
     }
 }
 
-/* Over loopback, a cluster of the first release accepts any name in Host, and later ones do not. */
-static void assert_host_rule_is_kept(const struct cluster_node *node)
-{
-    struct http_client client = cluster_client(node);
-    struct answer answer = {0};
-
-    client.host = "holdfast.example.com";
-    expect(&answer, &client, released.release.format == 1 ? 200 : 403, "GET", "/v1/cluster", NULL,
-           NULL);
-    answer_close(&answer);
-    http_client_close(&client);
-}
-
 /* The archive of a node that ran both versions is one, and this version executes all of it. */
 static void assert_archive_is_whole(struct fixture *f, const struct cluster_node *node)
 {
@@ -328,7 +288,51 @@ static void assert_counters_are_exact(const struct cluster_node *node)
     store_close(store);
 }
 
-static void nodes_are_upgraded_one_by_one_and_may_go_back(void **state)
+/* Each version leads once, and executes the entries that the other has built. */
+static void both_versions_keep_equal_states_at_the_base_level(void **state)
+{
+    struct fixture *f = *state;
+    struct cluster *cluster;
+
+    need_released_programs();
+    cluster = &f->load->cluster;
+    under_load_begin(f->load);
+    under_load_install(f->load, 0, NULL);
+
+    for (unsigned i = 0; i < 2; i++) {
+        assert_true(command_line_run(&f->new, "transfer --to %s -e 127.0.0.1:%u",
+                                     cluster->nodes[i].name, cluster->nodes[i].api_port));
+        sample_data_write(&f->mixed[i], i == 0 ? "through-old" : "through-new",
+                          &cluster->nodes[1 - i]);
+        under_load_goes_on(f->load);
+    }
+    finish_tasks(f);
+
+    under_load_verify(f->load);
+    expect_level(cluster, FEATURE_LEVEL_BASE);
+    f->load->passed = true;
+}
+
+/* The release exits on the data of @number, and leaves them usable for this version. */
+static void assert_release_is_outdated(struct fixture *f, unsigned number)
+{
+    struct cluster *cluster = &f->load->cluster;
+    struct cluster_node *node = &cluster->nodes[number];
+
+    under_load_stop_node(f->load, number);
+    node->daemon = released.daemon;
+    assert_true(cluster_start_node(cluster, number));
+    assert_true(process_await(&node->process));
+    if (!process_exited_with(&node->process, EXIT_OUTDATED)) {
+        fail_msg("%s ended with %d: see %s", node->name, node->process.status, node->log_path);
+    }
+    node->daemon = NULL;
+    assert_true(cluster_start_node(cluster, number));
+    assert_true(cluster_wait_node_ready(cluster, number));
+    under_load_goes_on(f->load);
+}
+
+static void nodes_are_upgraded_one_by_one_and_may_go_back_until_the_level_rises(void **state)
 {
     struct fixture *f = *state;
     struct cluster *cluster;
@@ -342,15 +346,18 @@ static void nodes_are_upgraded_one_by_one_and_may_go_back(void **state)
 
     under_load_install(f->load, 0, NULL);
     sample_data_check(&f->data, &cluster->nodes[0]);
-    write_data(&f->mixed[0], "through-new", &cluster->nodes[0]);
-    write_data(&f->mixed[1], "through-old", &cluster->nodes[1]);
+    sample_data_write(&f->mixed[0], "through-new", &cluster->nodes[0]);
+    sample_data_write(&f->mixed[1], "through-old", &cluster->nodes[1]);
     under_load_install(f->load, 0, released.daemon);
     f->mixed[0].may_lack_nulls = true;
     check_data(f, 0);
     f->mixed[0].may_lack_nulls = false;
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        expect_level(cluster, FEATURE_LEVEL_BASE);
         under_load_install(f->load, i, NULL);
     }
+    expect_level(cluster, FEATURE_LEVEL);
+    assert_release_is_outdated(f, 2);
 
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         check_data(f, i);
@@ -360,11 +367,7 @@ static void nodes_are_upgraded_one_by_one_and_may_go_back(void **state)
     after = describe(&cluster->nodes[0]);
     assert_names_kept("n1", before, after);
     assert_released_command_line_works(f, cluster->nodes[1].api_port);
-    assert_host_rule_is_kept(&cluster->nodes[1]);
     assert_archive_is_whole(f, &cluster->nodes[0]);
-    /* It waits until the nodes know that all others know tasks. */
-    assert_true(command_line_run(&f->new, "task create a 1 -e http://127.0.0.1:%u",
-                                 cluster->nodes[0].api_port));
     cluster->nodes[REMOVED_NODE].daemon = NULL;
     assert_true(cluster_start_node(cluster, REMOVED_NODE));
     member_expect_removed(cluster, REMOVED_NODE);
@@ -375,7 +378,6 @@ static void nodes_are_upgraded_one_by_one_and_may_go_back(void **state)
     f->load->passed = true;
 }
 
-/* The first release does not know the setting, but it ignores a variable. */
 static void within_the_feature_delay_all_nodes_may_go_back(void **state)
 {
     struct fixture *f = *state;
@@ -389,9 +391,10 @@ static void within_the_feature_delay_all_nodes_may_go_back(void **state)
         under_load_install(f->load, i, NULL);
     }
     for (unsigned i = 0; i < 2; i++) {
-        write_data(&f->mixed[i], i == 0 ? "all-new" : "all-new-too", &cluster->nodes[i]);
+        sample_data_write(&f->mixed[i], i == 0 ? "all-new" : "all-new-too", &cluster->nodes[i]);
         f->mixed[i].may_lack_nulls = true;
     }
+    expect_level(cluster, FEATURE_LEVEL_BASE);
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         under_load_install(f->load, i, released.daemon);
         check_data(f, i);
@@ -472,13 +475,13 @@ static void it_is_encrypted_and_closed_while_clients_write(void **state)
     f->load->passed = true;
 }
 
-/* @source becomes the data of a node, which is a cluster of its own now. Its directory is absent,
- * or has a prepared copy. */
-static void finish_restore(struct fixture *f, unsigned number, const char *source)
+/* @source becomes the data of a node, which is a cluster of its own now. */
+static void restore(struct fixture *f, unsigned number, const char *source)
 {
     struct cluster *cluster = &f->load->cluster;
     struct cluster_node *node = &cluster->nodes[number];
 
+    assert_true(remove_tree(node->data_directory));
     if (!command_line_run(&f->new,
                           "restore '%s' --data-dir '%s' --name %s --peer-address 127.0.0.1:%u "
                           "--api-address 127.0.0.1:%u -o json",
@@ -493,12 +496,6 @@ static void finish_restore(struct fixture *f, unsigned number, const char *sourc
     node->daemon = NULL;
     assert_true(cluster_start_node(cluster, number));
     assert_true(cluster_wait_node_ready(cluster, number));
-}
-
-static void restore(struct fixture *f, unsigned number, const char *source)
-{
-    assert_true(remove_tree(f->load->cluster.nodes[number].data_directory));
-    finish_restore(f, number, source);
 }
 
 /* What the released command line says of stored data, for scripts, this version says too. */
@@ -528,7 +525,6 @@ static void assert_namespace_comes_back(struct fixture *f, const char *url)
     struct answer before = {0};
     struct answer after = {0};
 
-    expect_metric_soon(node, "holdfast_feature_level", FEATURE_LEVEL);
     assert_true(command_line_run(&f->new,
                                  "namespace restore released '%s' --as again -e 127.0.0.1:%u", url,
                                  node->api_port));
@@ -556,7 +552,6 @@ static void assert_export_is_imported(struct fixture *f)
 
 static void its_snapshot_and_its_archive_are_restored(void **state)
 {
-    const bool has_exports = released.release.format >= FEATURE_LEVEL_IMPORTS;
     struct fixture *f = *state;
     struct cluster *cluster;
     struct awaited awaited;
@@ -567,11 +562,8 @@ static void its_snapshot_and_its_archive_are_restored(void **state)
     awaited = (struct awaited){&cluster->nodes[2], revision_of(&cluster->nodes[2])};
     assert_true(command_line_run(&f->old, "snapshot save '%s/image' -e http://127.0.0.1:%u",
                                  cluster->directory, cluster->nodes[2].api_port));
-    if (has_exports) {
-        assert_true(command_line_run(&f->old,
-                                     "namespace export released '%s/export' -e 127.0.0.1:%u",
-                                     cluster->directory, cluster->nodes[2].api_port));
-    }
+    assert_true(command_line_run(&f->old, "namespace export released '%s/export' -e 127.0.0.1:%u",
+                                 cluster->directory, cluster->nodes[2].api_port));
     assert_true(await_condition(is_archived, &awaited));
     cluster_kill_all(cluster);
     assert_counters_are_exact(&cluster->nodes[0]);
@@ -584,134 +576,38 @@ static void its_snapshot_and_its_archive_are_restored(void **state)
 
     sample_data_check(&f->data, &cluster->nodes[0]);
     sample_data_check(&f->data, &cluster->nodes[1]);
-    assert_host_rule_is_kept(&cluster->nodes[0]);
-    assert_host_rule_is_kept(&cluster->nodes[1]);
     assert_namespace_comes_back(f, source);
     sample_data_finish(&f->data, f->data.ns, &cluster->nodes[0]);
     sample_data_finish(&f->data, f->data.ns, &cluster->nodes[1]);
     sample_data_finish(&f->data, "again", &cluster->nodes[1]);
-    if (has_exports) {
-        assert_export_is_imported(f);
-    }
-    f->load->passed = true;
-}
-
-/* When node 2 has archived all writes, @cli brings the copy in the directory of a node up to date.
- */
-static void prepare(struct fixture *f, struct command_line *cli, const char *url, unsigned number)
-{
-    const struct cluster_node *nodes = f->load->cluster.nodes;
-    struct awaited awaited = {&nodes[2], revision_of(&nodes[2])};
-
-    assert_true(await_condition(is_archived, &awaited));
-    assert_true(command_line_run(cli, "restore '%s' --data-dir '%s' --prepare -o json", url,
-                                 nodes[number].data_directory));
-    assert_true(command_line_integer(cli, "revision") >= awaited.revision);
-}
-
-/* The release prepares two copies. This version finishes one directly, and continues the other
- * first. Both have what was written before and after. */
-static void its_prepared_restore_is_continued_and_finished(void **state)
-{
-    struct fixture *f = *state;
-    struct cluster *cluster;
-    char url[CLUSTER_MAX_PATH + 32];
-    const unsigned direct = 0;
-    const unsigned continued = REMOVED_NODE;
-
-    need_released_programs();
-    cluster = &f->load->cluster;
-    (void)snprintf(url, sizeof url, "file://%s/archive", cluster->nodes[2].data_directory);
-    cluster_kill(cluster, direct);
-    assert_true(remove_tree(cluster->nodes[direct].data_directory));
-    assert_true(remove_tree(cluster->nodes[continued].data_directory));
-    prepare(f, &f->old, url, direct);
-    prepare(f, &f->old, url, continued);
-
-    write_data(&f->mixed[0], "later", &cluster->nodes[2]);
-    prepare(f, &f->new, url, continued);
-    assert_true(json_is_true(json_object_get(f->new.told, "continued")));
-    cluster_kill_all(cluster);
-    /* Without a full backup, only the copies have the earlier data. */
-    assert_true(process_run("/dev/stderr", "rm '%s'/archive/*/*/full/*/seg-*",
-                            cluster->nodes[2].data_directory));
-
-    for (unsigned i = 0; i < 2; i++) {
-        const unsigned number = i == 0 ? direct : continued;
-
-        finish_restore(f, number, url);
-        sample_data_check(&f->data, &cluster->nodes[number]);
-        sample_data_check(&f->mixed[0], &cluster->nodes[number]);
-        sample_data_finish(&f->data, f->data.ns, &cluster->nodes[number]);
-    }
+    assert_export_is_imported(f);
     f->load->passed = true;
 }
 
 /* --- tests/released/ --- */
 
-/* Only the newest release has its OpenAPI document there. */
 static void its_interface_is_what_was_written_down(void **state)
 {
     (void)state;
     need_released_programs();
-    assert_true(process_run(
-        "/dev/stderr", "diff -r %s " HOLDFAST_SOURCE "/tests/released/%u '%s/interface'",
-        released.is_newest ? "" : "-x openapi.json", released.release.format, released.directory));
+    assert_true(process_run("/dev/stderr",
+                            "diff -r " HOLDFAST_SOURCE "/tests/released/interface '%s/interface'",
+                            released.directory));
 }
 
-static bool wants_all_releases(void)
-{
-    const char *skips = getenv("SKIP_RELEASE_TESTS");
-
-    return skips == NULL || skips[0] == '\0' || strcmp(skips, "0") == 0;
-}
-
-int main(int argc, char **argv)
+int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(its_interface_is_what_was_written_down),
-        TEST(nodes_are_upgraded_one_by_one_and_may_go_back),
-        TEST(its_snapshot_and_its_archive_are_restored),
-    };
-    const struct CMUnitTest further_tests[] = {
+        TEST(both_versions_keep_equal_states_at_the_base_level),
+        TEST(nodes_are_upgraded_one_by_one_and_may_go_back_until_the_level_rises),
         TEST(within_the_feature_delay_all_nodes_may_go_back),
         TEST(it_is_encrypted_and_closed_while_clients_write),
+        TEST(its_snapshot_and_its_archive_are_restored),
     };
-    const struct CMUnitTest prepared_tests[] = {
-        TEST(its_prepared_restore_is_continued_and_finished),
-    };
-    struct release releases[RELEASES_MAX];
-    unsigned n_releases = releases_load(releases);
-    unsigned n_tested = 0;
-    int failed = 0;
 
-    for (unsigned i = 0; i < n_releases; i++) {
-        const bool is_selected = argc > 1 || i == 0 || i == n_releases - 1 || wants_all_releases();
-
-        if (argc > 1 && strtoul(argv[1], NULL, 10) != releases[i].format) {
-            continue;
-        }
-        if (!is_selected && releases[i].format != FIRST_PREPARED) {
-            continue;
-        }
-        n_tested++;
-        build(&releases[i]);
-        released.is_newest = i == n_releases - 1;
-        process_limit_test(PROCESS_LIMIT_S);
-        if (is_selected) {
-            failed += cmocka_run_group_tests_name(releases[i].commit, tests, NULL, NULL);
-        }
-        if (releases[i].format >= FIRST_PREPARED) {
-            failed += cmocka_run_group_tests_name(releases[i].commit, prepared_tests, NULL, NULL);
-        }
-        if (is_selected && (test_is_full() || released.is_newest)) {
-            failed += cmocka_run_group_tests_name(releases[i].commit, further_tests, NULL, NULL);
-        }
-    }
-    if (n_tested == 0) {
-        print_error("docs/compatibility.md lists no release with format %s\n", argv[1]);
-        return 1;
-    }
-    return failed;
+    build_release();
+    process_limit_test(PROCESS_LIMIT_S);
+    return cmocka_run_group_tests(tests, NULL, NULL);
 }

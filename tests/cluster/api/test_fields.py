@@ -388,7 +388,7 @@ def test_children_are_listed_exported_and_mirrored(ns, postgres, tmp_path):
     poll = {"epoch": ns.call("PUT", "/agents/a/instances/i", {})["epoch"], "take": 1}
     epoch = ns.call("POST", "/agents/a/instances/i/poll", poll)["tasks"][0]["epoch"]
     ns.cli("namespace", "export", ns.name, tmp_path / "without.jsonl")
-    assert "parent" not in (tmp_path / "without.jsonl").read_text()  # 0.4.0 can import it.
+    assert "parent" not in (tmp_path / "without.jsonl").read_text()  # It is omitted when unset.
     ns.cli("task", "create", "a", "--id=child", "--set=parent=x")
     wait = {"epoch": epoch, "name": "w", "timeout_ms": 10**9, "children": True}
     ns.call("POST", "/tasks/x/suspend", wait)

@@ -9,7 +9,6 @@
 
 #include <cmocka.h>
 
-#include "storage/schema/feature.h"
 #include "tests/lib/base/command_line.h"
 #include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/cluster.h"
@@ -67,7 +66,7 @@ static void every_node_exports_every_kind(void **state)
     struct fixture *f = *state;
     char kind[64];
 
-    sample_data_write(&f->data, "shop", &f->cluster.nodes[0], FEATURE_LEVEL);
+    sample_data_write(&f->data, "shop", &f->cluster.nodes[0]);
 
     for (unsigned node = 0; node < CLUSTER_NODES; node++) {
         get(f, node, NULL, 200);
@@ -89,7 +88,7 @@ static void the_command_writes_private_files_and_streams(void **state)
     struct stat facts;
     long long lines;
 
-    sample_data_write(&f->data, "shop", &f->cluster.nodes[0], FEATURE_LEVEL);
+    sample_data_write(&f->data, "shop", &f->cluster.nodes[0]);
     (void)snprintf(path, sizeof path, "%s/shop.zst", directory);
 
     assert_true(
@@ -128,7 +127,7 @@ static void an_export_needs_the_right_backup_and_is_audited(void **state)
     char backup[128];
     char writer[128];
 
-    sample_data_write(&f->data, "shop", &f->cluster.nodes[0], FEATURE_LEVEL);
+    sample_data_write(&f->data, "shop", &f->cluster.nodes[0]);
     make_token(f, "nightly backup", backup);
     make_token(f, "web write:shop monitor", writer);
 

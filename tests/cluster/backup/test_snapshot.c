@@ -13,6 +13,7 @@
 
 #include <cmocka.h>
 
+#include "storage/schema/feature.h"
 #include "tests/lib/base/command_line.h"
 #include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/cluster.h"
@@ -346,7 +347,7 @@ static void a_snapshot_under_load_becomes_a_cluster(void **state)
     stop_writers(f);
     assert_null(writers_failure(&f->writers));
     assert_true(command_line_run(&f->cli, "snapshot inspect %s -o json", image));
-    assert_int_equal(command_line_integer(&f->cli, "feature_level"), 7);
+    assert_int_equal(command_line_integer(&f->cli, "feature_level"), FEATURE_LEVEL);
     counts[0] = command_line_integer(&f->cli, "sessions");
     counts[1] = command_line_integer(&f->cli, "events");
     counts[2] = command_line_integer(&f->cli, "items");

@@ -93,22 +93,6 @@ static void silent_ones_are_removed_and_join_again_if_they_still_run(void **stat
     f->passed = true;
 }
 
-static void one_waits_for_the_feature_level(void **state)
-{
-    struct under_load *f = temporary_prepare(state, NULL);
-
-    f->cluster.nodes[2].extra[0] = "--feature-level=2";
-    assert_true(cluster_start(&f->cluster));
-    assert_true(cluster_start_node(&f->cluster, FIRST_TEMPORARY));
-    expect_log_soon(&f->cluster.nodes[FIRST_TEMPORARY], "temporary members require level 3");
-    expect_soon(&f->cluster.nodes[0], "members[n1].temporary", NULL);
-    under_load_stop_node(f, 2);
-    f->cluster.nodes[2].extra[0] = NULL;
-    assert_true(cluster_start_node(&f->cluster, 2));
-    assert_true(cluster_wait_node_ready(&f->cluster, FIRST_TEMPORARY));
-    f->passed = true;
-}
-
 static void one_reports_the_archives_of_the_others(void **state)
 {
     struct under_load *f = temporary_prepare(state, NULL);
@@ -141,7 +125,6 @@ int main(void)
         TEST(they_join_together_never_vote_and_leave_together),
         TEST(silent_ones_are_removed_and_join_again_if_they_still_run),
         TEST(one_reports_the_archives_of_the_others),
-        TEST(one_waits_for_the_feature_level),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

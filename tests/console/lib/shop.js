@@ -146,7 +146,6 @@ async function fillTenant({ api }, name, kib, max_bytes) {
   await api('PUT', `/v1/namespaces/${name}/items/corpus`, 'x'.repeat(kib * 1024))
 }
 
-/** The cluster needs feature level 3. */
 export async function fillShop(cluster) {
   await cluster.api('PUT', SHOP, { quotas: { max_bytes: 2 << 20, max_tasks: 10_000 } })
   await Promise.all([

@@ -10,9 +10,9 @@ from client import Client, operation
 from cluster import Cluster
 from connection import encode_request
 from harness import PATIENCE_S, eventually, require, require_equal
+from releases import BASE_LEVEL
 
 EXIT_FAILED, EXIT_DAMAGED = 1, 3
-REPAIR_LEVEL = 6
 FLAGS = ["--checkpoint-size=1M"]
 MOST_EXITS = 3
 IN_DOUBT, DAMAGED = "may have lost log entries", "found damage"
@@ -141,7 +141,7 @@ async def wait_healthy(cluster, node, n_voters=3):
     return await eventually(lambda: healthy_view(cluster, node, n_voters), what, 0.1)
 
 
-async def wait_until_repairable(cluster, n_voters=3, level=REPAIR_LEVEL):
+async def wait_until_repairable(cluster, n_voters=3, level=BASE_LEVEL):
     """Each node has stored the feature level and the current members."""
 
     async def have_stored():
@@ -171,16 +171,14 @@ async def remove_set_aside(cluster, node):
     await eventually(is_forgotten, "the warning about set-aside/ has ended")
 
 
-async def filled_cluster(
-    run, build, has_tls=False, flags=(), size=3, level=REPAIR_LEVEL, has_checkpoints=True
-):
+async def filled_cluster(run, build, has_tls=False, flags=(), size=3, has_checkpoints=True):
     cluster = Cluster(run, build, has_tls=has_tls)
     await cluster.start(flags=[*FLAGS, *flags], size=size)
     items = Items(cluster, 100)
     await items.write(items.keys)
     if has_checkpoints:
         await items.reach_checkpoints()
-    await wait_until_repairable(cluster, size, level)
+    await wait_until_repairable(cluster, size)
     return cluster, items
 
 

@@ -10,9 +10,7 @@
 
 #include <cmocka.h>
 
-#include "storage/schema/feature.h"
 #include "tests/lib/archive/mirror_rows.h"
-#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/expect.h"
 #include "tests/lib/cluster/sample_tasks.h"
 
@@ -25,7 +23,7 @@
 #define ROWS_DEPTH   3 /* Place, key, field. */
 #define STEPS_DEPTH  4 /* Task, records, number, field. */
 #define ANSWER_DEPTH 5 /* Body, results, number, body, field. */
-#define SEARCH_LEVEL 6 /* Searching needs no level, but all programs of this one have it. */
+#define N_VECTORS    6
 
 struct request {
     unsigned status; /* Of the answer. */
@@ -100,10 +98,8 @@ static const struct request requests[] = {
      "{\"method\":\"PATCH\",\"path\":\"sessions/plain\",\"body\":{\"status\":\"paused\"}},"
      "{\"method\":\"POST\",\"path\":\"sessions/log/events\",\"body\":{\"events\":["
      "{\"type\":\"t\",\"data\":\"by transaction\"}]}}]}"},
-};
 
-/* What feature level 2 added. The GET requests read what the lists of mirror_rows.h leave out. */
-static const struct request level_2_requests[] = {
+    /* Quotas, counters, and a merge that keeps digits. */
     {200, "PATCH", "", NULL, JSON, "{\"quotas\":{\"max_bytes\":1073741824,\"max_tasks\":1000}}"},
     {201, "POST", "/items/many/counter?add=-7&user_id=u-8", NULL, NULL, NULL},
     {200, "PATCH", "/items/changed", NULL, JSON, "{\"f\":0.10}"},
@@ -121,7 +117,6 @@ static const struct request level_2_requests[] = {
     {200, "POST", "/tasks/failed/fail", NULL, JSON,
      "{\"epoch\":0,\"retry\":false,\"error\":{\"type\":\"e\",\"message\":\"m\"}}"},
     {200, "POST", "/tasks/cancelled/cancel", NULL, NULL, NULL},
-    /* Only later versions count this wait. Their state must equal that of the earlier ones. */
     {201, "POST", "/tasks", NULL, JSON, "{\"tasks\":[{\"id\":\"down\",\"agent_id\":\"idle\"}]}"},
     {200, "POST", "/tasks/down/fail", NULL, JSON,
      "{\"epoch\":0,\"delay_ms\":86400000,\"error\":{\"type\":\"outage\"}}"},
@@ -129,14 +124,15 @@ static const struct request level_2_requests[] = {
      "{\"cron\":\"0 9 * * mon-fri\",\"time_zone\":\"Europe/Berlin\",\"paused\":true,"
      "\"task\":{\"agent_id\":\"idle\",\"payload\":{\"kind\":\"daily\"}}}"},
 
+    /* The GET requests read what the lists of mirror_rows.h leave out. */
     {200, "GET", "/tasks?blocks=sum&values", NULL, NULL, NULL},
     {200, "GET", "/schedules/daily", NULL, NULL, NULL},
-};
 
-/* What feature level 3 added. write_much() has a compressed event. */
-static const struct request level_3_requests[] = {
+    /* An event id that is stored in the order of time. write_much() has a compressed event. */
     {201, "POST", "/sessions/log/events", NULL, JSON,
      "{\"events\":[{\"id\":\"018bcfe5-6800-7000-8000-000000000001\",\"type\":\"t\",\"data\":3}]}"},
+
+    /* Optional settings of agents, tasks and schedules. */
     {201, "PUT", "/agents/paced", NULL, JSON, "{\"max_starts_per_minute\":5,\"manual\":true}"},
     {201, "POST", "/tasks", NULL, JSON,
      "{\"tasks\":[{\"id\":\"patient\",\"agent_id\":\"paced\",\"max_backoff_ms\":86400000,"
@@ -148,10 +144,8 @@ static const struct request level_3_requests[] = {
     {200, "GET", "/agents/paced", NULL, NULL, NULL},
     {200, "GET", "/tasks/patient", NULL, NULL, NULL},
     {200, "GET", "/schedules/offset", NULL, NULL, NULL},
-};
 
-/* Each form of a stored vector, for assert_vectors_are_found(). */
-static const struct request level_6_requests[] = {
+    /* Each form of a stored vector, for assert_vectors_are_found(). */
     {201, "PUT", "/items/vectors/numbers", NULL, JSON, "{\"kind\":\"fact\",\"v\":[0.4,-3e-1]}"},
     {201, "PUT", "/items/vectors/compact", NULL, JSON, "{\"kind\":\"fact\",\"v\":\"HoE=\"}"},
     {201, "PUT", "/items/vectors/several?user_id=u-7", NULL, JSON,
@@ -161,29 +155,7 @@ static const struct request level_6_requests[] = {
     {201, "PUT", "/items/vectors/filtered", NULL, JSON, "{\"kind\":\"guess\",\"v\":[0,-1]}"},
 };
 
-#define N_LEVEL_1 (sizeof requests / sizeof requests[0])
-#define N_LEVEL_2 (sizeof level_2_requests / sizeof level_2_requests[0])
-#define N_LEVEL_3 (sizeof level_3_requests / sizeof level_3_requests[0])
-#define N_LEVEL_6 (sizeof level_6_requests / sizeof level_6_requests[0])
-
-static size_t count_requests(const struct sample_data *data)
-{
-    return N_LEVEL_1 + (data->level < 2 ? 0 : N_LEVEL_2) + (data->level < 3 ? 0 : N_LEVEL_3) +
-           (data->level < SEARCH_LEVEL ? 0 : N_LEVEL_6);
-}
-
-static const struct request *request_at(size_t number)
-{
-    if (number < N_LEVEL_1) {
-        return &requests[number];
-    }
-    number -= N_LEVEL_1;
-    if (number < N_LEVEL_2) {
-        return &level_2_requests[number];
-    }
-    number -= N_LEVEL_2;
-    return number < N_LEVEL_3 ? &level_3_requests[number] : &level_6_requests[number - N_LEVEL_3];
-}
+#define N_REQUESTS (sizeof requests / sizeof requests[0])
 
 /* --- Comparing --- */
 
@@ -234,7 +206,7 @@ static void assert_kept(const struct sample_data *data, const char *place, const
 static json_t *send(struct http_client *client, const char *ns, size_t number)
 {
     static const char *const seen[] = {"ETag", "Location", "Holdfast-Revision"};
-    const struct request *request = request_at(number);
+    const struct request *request = &requests[number];
     char target[256];
     char headers[128];
     char value[512];
@@ -323,8 +295,7 @@ static json_t *read_rows(struct http_client *client, const char *ns)
     return places;
 }
 
-static void assert_vectors_are_found(const struct sample_data *data, struct http_client *client,
-                                     const char *ns)
+static void assert_vectors_are_found(struct http_client *client, const char *ns)
 {
     static const struct {
         const char *key;
@@ -335,14 +306,11 @@ static void assert_vectors_are_found(const struct sample_data *data, struct http
     struct answer answer = {0};
     char target[128];
 
-    if (data->level < SEARCH_LEVEL) {
-        return;
-    }
     (void)snprintf(target, sizeof target, NAMESPACES "%s/search/items", ns);
     expect(&answer, client, 200, "POST", target, NULL,
            "{\"prefix\":\"vectors/\",\"field\":\"v\",\"vector\":[0,-1],"
            "\"filter\":{\"kind\":\"fact\"}}");
-    assert_int_equal(answer_integer(&answer, "scanned"), N_LEVEL_6);
+    assert_int_equal(answer_integer(&answer, "scanned"), N_VECTORS);
     assert_int_equal(answer_integer(&answer, "skipped"), 1);
     assert_int_equal(json_array_size(answer_member(&answer, "items")), n_nearest);
     for (size_t i = 0; i < n_nearest; i++) {
@@ -355,49 +323,25 @@ static void assert_vectors_are_found(const struct sample_data *data, struct http
     answer_close(&answer);
 }
 
-struct awaited_level {
-    const struct cluster_node *node;
-    unsigned level;
-};
-
-static bool has_level(void *data)
-{
-    const struct awaited_level *awaited = data;
-    json_t *view = cluster_view(awaited->node);
-    bool has = json_integer_value(json_object_get(view, "feature_level")) >= awaited->level;
-
-    json_decref(view);
-    return has;
-}
-
-void sample_data_write(struct sample_data *data, const char *ns, const struct cluster_node *node,
-                       unsigned level)
+void sample_data_write(struct sample_data *data, const char *ns, const struct cluster_node *node)
 {
     struct http_client client = cluster_client(node);
 
-    assert_true(await_condition(has_level, &(struct awaited_level){node, level}));
     data->ns = ns;
-    data->level = level;
     data->answers = json_array();
-    for (size_t i = 0; i < count_requests(data); i++) {
+    for (size_t i = 0; i < N_REQUESTS; i++) {
         assert_int_equal(json_array_append_new(data->answers, send(&client, ns, i)), 0);
     }
     write_much(&client, ns);
-    if (level >= FEATURE_LEVEL_STEPS) {
-        sample_tasks_begin(&client, ns);
-        data->steps = sample_tasks_read(&client, ns);
-    }
-    if (level >= FEATURE_LEVEL_CHILDREN) {
-        sample_tasks_begin_family(&client, ns);
-    }
+    sample_tasks_begin(&client, ns);
+    data->steps = sample_tasks_read(&client, ns);
+    sample_tasks_begin_family(&client, ns);
     data->rows = read_rows(&client, ns);
     assert_int_equal(mirror_rows_count(data->rows, "namespaces"), 2);
-    assert_int_equal(mirror_rows_count(data->rows, "sessions"),
-                     level < FEATURE_LEVEL_STEPS ? 6 : 7);
-    assert_int_equal(mirror_rows_count(data->rows, "items"),
-                     (level < 2 ? 9 : 10) + (level < SEARCH_LEVEL ? 0 : N_LEVEL_6));
+    assert_int_equal(mirror_rows_count(data->rows, "sessions"), 7);
+    assert_int_equal(mirror_rows_count(data->rows, "items"), 10 + N_VECTORS);
     assert_true(mirror_rows_count(data->rows, "events") > APPENDS * MANY_EVENTS);
-    assert_vectors_are_found(data, &client, ns);
+    assert_vectors_are_found(&client, ns);
     http_client_close(&client);
 }
 
@@ -415,12 +359,10 @@ static void assert_absent(struct http_client *client, unsigned status, const cha
 static void assert_steps_kept(const struct sample_data *data, struct http_client *client,
                               const char *ns)
 {
-    if (data->steps != NULL) {
-        json_t *steps = sample_tasks_read(client, ns);
+    json_t *steps = sample_tasks_read(client, ns);
 
-        assert_kept(data, "steps", data->steps, steps, STEPS_DEPTH);
-        json_decref(steps);
-    }
+    assert_kept(data, "steps", data->steps, steps, STEPS_DEPTH);
+    json_decref(steps);
 }
 
 void sample_data_check(const struct sample_data *data, const struct cluster_node *node)
@@ -428,10 +370,10 @@ void sample_data_check(const struct sample_data *data, const struct cluster_node
     struct http_client client = cluster_client(node);
     json_t *rows;
 
-    for (size_t i = 0; i < count_requests(data); i++) {
+    for (size_t i = 0; i < N_REQUESTS; i++) {
         json_t *again = send(&client, data->ns, i);
 
-        assert_kept(data, request_at(i)->target, json_array_get(data->answers, i), again,
+        assert_kept(data, requests[i].target, json_array_get(data->answers, i), again,
                     ANSWER_DEPTH);
         json_decref(again);
     }
@@ -439,7 +381,7 @@ void sample_data_check(const struct sample_data *data, const struct cluster_node
     assert_kept(data, node->name, data->rows, rows, ROWS_DEPTH);
     json_decref(rows);
     assert_steps_kept(data, &client, data->ns);
-    assert_vectors_are_found(data, &client, data->ns);
+    assert_vectors_are_found(&client, data->ns);
     assert_absent(&client, 404, data->ns, "items/expired");
     assert_absent(&client, 410, data->ns, "sessions/deleted");
     http_client_close(&client);
@@ -448,17 +390,13 @@ void sample_data_check(const struct sample_data *data, const struct cluster_node
 void sample_data_finish(const struct sample_data *data, const char *ns,
                         const struct cluster_node *node)
 {
-    if (data->steps != NULL) {
-        struct http_client client = cluster_client(node);
+    struct http_client client = cluster_client(node);
 
-        assert_steps_kept(data, &client, ns);
-        assert_vectors_are_found(data, &client, ns);
-        sample_tasks_finish(&client, ns);
-        if (data->level >= FEATURE_LEVEL_CHILDREN) {
-            sample_tasks_finish_family(&client, ns);
-        }
-        http_client_close(&client);
-    }
+    assert_steps_kept(data, &client, ns);
+    assert_vectors_are_found(&client, ns);
+    sample_tasks_finish(&client, ns);
+    sample_tasks_finish_family(&client, ns);
+    http_client_close(&client);
 }
 
 void sample_data_close(struct sample_data *data)

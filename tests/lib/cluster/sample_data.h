@@ -11,28 +11,25 @@
 
 struct sample_data {
     const char *ns;
-    unsigned level;  /* The feature level of the cluster when it was written. */
     json_t *answers; /* To each request, as it was answered first. */
     json_t *rows;    /* All that the API lists of it then (mirror_rows.h). */
-    json_t *steps;   /* The records of its unfinished tasks (sample_tasks.h); NULL: none. */
+    json_t *steps;   /* The records of its unfinished tasks (sample_tasks.h). */
     /* It is checked on a node of an earlier version than the one that wrote it, which may lack
      * fields that are null, and the reason for which a task waits. */
     bool may_lack_nulls;
 };
 
-/* Into @ns, which is a new namespace, and one whose name begins so. Waits until the cluster has
- * the feature @level, and uses the features up to that one. */
-void sample_data_write(struct sample_data *data, const char *ns, const struct cluster_node *node,
-                       unsigned level);
+/* Into @ns, which is a new namespace, and one whose name begins so. It uses only features that
+ * the previous release has. */
+void sample_data_write(struct sample_data *data, const char *ns, const struct cluster_node *node);
 
 /* Every row is as it was, field by field, and every request is answered as it was, without being
  * executed again. There may be more rows, and more fields. A search finds the stored vectors. */
 void sample_data_check(const struct sample_data *data, const struct cluster_node *node);
 
 /* The tasks that have stored steps continue in @ns, which is the data's namespace or an imported
- * copy of it, and finish without repeating a step. Below their feature level there are none. This
- * changes rows, so sample_data_check() cannot follow in that namespace. The vectors are searched
- * in @ns too. */
+ * copy of it, and finish without repeating a step. This changes rows, so sample_data_check() cannot
+ * follow in that namespace. The vectors are searched in @ns too. */
 void sample_data_finish(const struct sample_data *data, const char *ns,
                         const struct cluster_node *node);
 

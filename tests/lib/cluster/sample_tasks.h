@@ -1,5 +1,5 @@
 /* The part of sample_data.h that is in the middle of its work: tasks with stored steps, waits and
- * signals. They need FEATURE_LEVEL_STEPS.
+ * signals.
  *
  * Main thread only: what is wrong ends the test. */
 #ifndef HOLDFAST_TESTS_SAMPLE_TASKS_H
@@ -22,8 +22,8 @@ json_t *sample_tasks_read(struct http_client *client, const char *ns);
  * were stored, and none of its steps is executed a second time. */
 void sample_tasks_finish(struct http_client *client, const char *ns);
 
-/* With FEATURE_LEVEL_CHILDREN: a parent waits for two children. One has succeeded, and the other is
- * queued and has a child itself. */
+/* A parent waits for two children. One has succeeded, and the other is queued and has a child
+ * itself. */
 void sample_tasks_begin_family(struct http_client *client, const char *ns);
 
 /* The queued child succeeds, which cancels its own child and wakes the parent. */

@@ -6,7 +6,6 @@ from pathlib import Path
 
 import pytest
 
-from cluster import Cluster
 from shell import TOP
 from tap import Tap
 
@@ -34,12 +33,6 @@ def test_a_task_that_fails_during_a_bulk_retry_is_not_retried_again(sh):
     with Tap(sh, fail_one) as tap:
         assert sh.json(f"holdfast agent retry a -o json -e {tap.url}") == {"retried": 1100}
     assert sh.json("api GET stats")["tasks"]["failed"] == 1
-
-
-def test_a_bulk_retry_works_during_an_upgrade():
-    with Cluster(1, flags=["--feature-level=2"]) as cluster:
-        cluster.cli("-e", cluster.endpoints[0], "task", "create", "a")
-        assert "0 failed" in cluster.cli("-e", cluster.endpoints[0], "agent", "retry", "a")
 
 
 def test_an_erasure_blocks_only_the_data_of_its_user(sh):

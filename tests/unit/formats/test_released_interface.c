@@ -1,7 +1,7 @@
-/* What programs and scripts use of the released versions is still there: the API, by its OpenAPI
+/* What programs and scripts use of the previous release is still there: the API, by its OpenAPI
  * document, its routes and problem types; the commands, flags and variables of the programs; and
- * the settings of the daemon. What the released versions had is in tests/released/, except for
- * the OpenAPI documents before the newest, which come from the Git history. */
+ * the settings of the daemon. tests/released/interface has what that release had, and
+ * tests/released/changes lists the exceptions. */
 #include <ctype.h>
 #include <fnmatch.h>
 #include <setjmp.h>
@@ -12,43 +12,27 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <unistd.h>
 
 #include <cmocka.h>
 
 #include "api/server/routes.h"
 #include "tests/lib/api/openapi_comparison.h"
-#include "tests/lib/cluster/releases.h"
 
 #define MAX_LINE       512
 #define MAX_COMMAND    1024
-#define STATUS_REFUSED 2 /* Of the daemon: a setting is wrong. */
+#define SEPARATOR      " # " /* In a line of tests/released/changes. */
+#define STATUS_REFUSED 2     /* Of the daemon: a setting is wrong. */
 
-struct fixture {
-    unsigned n_releases;
-    struct release releases[RELEASES_MAX];
-};
-
-static int setup(void **state)
-{
-    static struct fixture fixture;
-
-    fixture.n_releases = releases_load(fixture.releases);
-    *state = &fixture;
-    return 0;
-}
-
-/* A file that belongs to a release; it is closed by the caller. */
-static FILE *open_of_release(const struct release *release, const char *name)
+/* A file of the release's interface; it is closed by the caller. */
+static FILE *open_of_release(const char *name)
 {
     char path[MAX_LINE];
     FILE *file;
 
-    (void)snprintf(path, sizeof path, HOLDFAST_SOURCE "/tests/released/%u/%s", release->format,
-                   name);
+    (void)snprintf(path, sizeof path, HOLDFAST_SOURCE "/tests/released/interface/%s", name);
     file = fopen(path, "re");
     if (file == NULL) {
-        fail_msg("could not open %s: docs/compatibility.md says how to make it", path);
+        fail_msg("could not open %s: tests/released/README.md says how to make it", path);
     }
     return file;
 }
@@ -77,9 +61,9 @@ static int run(struct buffer *output, const char *format, ...)
     return WEXITSTATUS(pclose(pipe));
 }
 
-static json_t *load_newest_openapi(const struct fixture *f)
+static json_t *load_released_openapi(void)
 {
-    FILE *file = open_of_release(&f->releases[f->n_releases - 1], "openapi.json");
+    FILE *file = open_of_release("openapi.json");
     json_t *document = json_loadf(file, 0, NULL);
 
     (void)fclose(file); /* Only read. */
@@ -87,98 +71,81 @@ static json_t *load_newest_openapi(const struct fixture *f)
     return document;
 }
 
-/* A source archive has only the document of the newest release. */
-static unsigned oldest_with_openapi(const struct fixture *f)
-{
-    if (access(HOLDFAST_SOURCE "/.git", F_OK) == 0) {
-        return 0;
-    }
-    print_message("without Git history, only the newest release is compared\n");
-    return f->n_releases - 1;
-}
-
-/* Skips the rest of the test if the clone lacks the commit, so begin with the newest. */
-static json_t *load_openapi(const struct fixture *f, unsigned number)
-{
-    const char *commit = f->releases[number].commit;
-    struct buffer text = BUFFER_EMPTY;
-    json_t *document;
-    int status;
-
-    if (number == f->n_releases - 1) {
-        return load_newest_openapi(f);
-    }
-    status = run(&text, "git -C '%s' cat-file blob %s:docs/openapi.json", HOLDFAST_SOURCE, commit);
-    document = json_loads((const char *)text.data, 0, NULL);
-    buffer_close(&text);
-    if (status != 0) {
-        print_message("*** NOT RUN: the Git history does not contain %s ***\n", commit);
-        skip();
-    }
-    assert_non_null(document);
-    return document;
-}
-
 /* Fail with the lines of @broken, if there are any. */
-static void assert_nothing_is_broken(const struct release *release, struct buffer *broken)
+static void assert_nothing_is_broken(struct buffer *broken)
 {
     if (broken->size > 0) {
         buffer_append_byte(broken, '\0');
-        fail_msg("not as it was in the released %.7s:\n%s", release->commit,
-                 (const char *)broken->data);
+        fail_msg("not as it was in the previous release:\n%s", (const char *)broken->data);
     }
     buffer_close(broken);
 }
 
 /* --- The API --- */
 
-static bool is_correction(const char *difference)
+static bool is_in_changelog(const char *word)
 {
-    FILE *patterns = fopen(HOLDFAST_SOURCE "/tests/released/corrections", "re");
-    char pattern[MAX_LINE];
-    bool is_found = false;
+    struct buffer output = BUFFER_EMPTY;
+    int status = run(&output, "grep -qF -- '%s' '%s/CHANGELOG.md'", word, HOLDFAST_SOURCE);
 
-    assert_non_null(patterns);
-    while (!is_found && fgets(pattern, sizeof pattern, patterns) != NULL) {
-        pattern[strcspn(pattern, "#\n")] = '\0';
-        is_found = fnmatch(pattern, difference, 0) == 0;
-    }
-    (void)fclose(patterns); /* Only read. */
-    return is_found;
+    buffer_close(&output);
+    return status == 0;
 }
 
-static void remove_corrections(struct buffer *broken)
+/* Remove the lines that match @pattern from @differences. */
+static void remove_matches(struct buffer *differences, const char *pattern)
 {
-    struct buffer all = buffer_take(broken);
+    struct buffer all = buffer_take(differences);
     char *rest = NULL;
 
     buffer_append_byte(&all, '\0');
     for (const char *line = strtok_r((char *)all.data, "\n", &rest); line != NULL;
          line = strtok_r(NULL, "\n", &rest)) {
-        if (!is_correction(line)) {
-            buffer_append_format(broken, "%s\n", line);
+        if (fnmatch(pattern, line, 0) != 0) {
+            buffer_append_format(differences, "%s\n", line);
         }
     }
     buffer_close(&all);
 }
 
+/* Each listed change must have its upgrade step. */
+static void remove_listed_changes(struct buffer *differences)
+{
+    FILE *changes = fopen(HOLDFAST_SOURCE "/tests/released/changes", "re");
+    char line[MAX_LINE];
+
+    assert_non_null(changes);
+    while (fgets(line, sizeof line, changes) != NULL) {
+        char *separator = strstr(line, SEPARATOR);
+
+        line[strcspn(line, "\n")] = '\0';
+        if (line[0] == '#' || line[0] == '\0') {
+            continue;
+        }
+        if (separator == NULL || !is_in_changelog(separator + strlen(SEPARATOR))) {
+            fail_msg("CHANGELOG.md has no step for the change \"%s\"", line);
+        } else {
+            *separator = '\0';
+            remove_matches(differences, line);
+        }
+    }
+    (void)fclose(changes); /* Only read. */
+}
+
 static void the_openapi_document_keeps_what_was_released(void **state)
 {
-    const struct fixture *f = *state;
+    json_t *released = load_released_openapi();
+    json_t *current = json_load_file(HOLDFAST_SOURCE "/docs/openapi.json", 0, NULL);
+    struct buffer broken = BUFFER_EMPTY;
 
-    for (unsigned i = f->n_releases, oldest = oldest_with_openapi(f); i-- > oldest;) {
-        json_t *released = load_openapi(f, i);
-        json_t *current = json_load_file(HOLDFAST_SOURCE "/docs/openapi.json", 0, NULL);
-        struct buffer broken = BUFFER_EMPTY;
+    (void)state;
+    assert_non_null(current);
+    openapi_compare(released, current, &broken);
+    remove_listed_changes(&broken);
 
-        assert_non_null(current);
-        openapi_compare(released, current, &broken);
-        remove_corrections(&broken);
-
-        assert_nothing_is_broken(&f->releases[i], &broken);
-        json_decref(released);
-        json_decref(current);
-    }
+    assert_nothing_is_broken(&broken);
+    json_decref(released);
+    json_decref(current);
 }
 
 /* "/v1/archives/{id}" becomes "/v1/archives/x". */
@@ -218,55 +185,49 @@ static bool is_served(const char *method_text, const char *path)
 
 static void every_released_operation_has_a_handler(void **state)
 {
-    const struct fixture *f = *state;
+    json_t *released = load_released_openapi();
+    struct buffer broken = BUFFER_EMPTY;
+    const char *path;
+    const char *method;
+    json_t *operations;
+    json_t *operation;
 
-    for (unsigned i = f->n_releases, oldest = oldest_with_openapi(f); i-- > oldest;) {
-        json_t *released = load_openapi(f, i);
-        struct buffer broken = BUFFER_EMPTY;
-        const char *path;
-        const char *method;
-        json_t *operations;
-        json_t *operation;
-
-        json_object_foreach(json_object_get(released, "paths"), path, operations)
+    (void)state;
+    json_object_foreach(json_object_get(released, "paths"), path, operations)
+    {
+        json_object_foreach(operations, method, operation)
         {
-            json_object_foreach(operations, method, operation)
-            {
-                if (json_is_object(operation) && !is_served(method, path)) {
-                    buffer_append_format(&broken, "%s %s is not served\n", method, path);
-                }
+            if (json_is_object(operation) && !is_served(method, path)) {
+                buffer_append_format(&broken, "%s %s is not served\n", method, path);
             }
         }
-
-        assert_nothing_is_broken(&f->releases[i], &broken);
-        json_decref(released);
     }
+
+    assert_nothing_is_broken(&broken);
+    json_decref(released);
 }
 
 static void every_released_problem_type_is_there_with_its_status(void **state)
 {
-    const struct fixture *f = *state;
+    FILE *problems = open_of_release("problems");
+    struct buffer broken = BUFFER_EMPTY;
+    char name[64];
+    unsigned status;
+    unsigned count = 0;
 
-    for (unsigned i = 0; i < f->n_releases; i++) {
-        FILE *problems = open_of_release(&f->releases[i], "problems");
-        struct buffer broken = BUFFER_EMPTY;
-        char name[64];
-        unsigned status;
-        unsigned count = 0;
+    (void)state;
+    while (fscanf(problems, "%63s %u", name, &status) == 2) {
+        enum problem problem = problem_find(slice_of_string(name));
 
-        while (fscanf(problems, "%63s %u", name, &status) == 2) {
-            enum problem problem = problem_find(slice_of_string(name));
-
-            count++;
-            if (problem == PROBLEMS || problem_status(problem) != status) {
-                buffer_append_format(&broken, "no problem type %s with status %u\n", name, status);
-            }
+        count++;
+        if (problem == PROBLEMS || problem_status(problem) != status) {
+            buffer_append_format(&broken, "no problem type %s with status %u\n", name, status);
         }
-
-        (void)fclose(problems); /* Only read. */
-        assert_int_not_equal(count, 0);
-        assert_nothing_is_broken(&f->releases[i], &broken);
     }
+
+    (void)fclose(problems); /* Only read. */
+    assert_int_not_equal(count, 0);
+    assert_nothing_is_broken(&broken);
 }
 
 /* --- The programs --- */
@@ -293,29 +254,26 @@ static bool has_line(const char *text, const char *line)
 
 static void every_released_command_and_flag_is_there(void **state)
 {
-    const struct fixture *f = *state;
     struct buffer current = BUFFER_EMPTY;
+    FILE *flags = open_of_release("flags");
+    struct buffer broken = BUFFER_EMPTY;
+    char line[MAX_LINE];
+    unsigned count = 0;
 
+    (void)state;
     assert_int_equal(run(&current, HOLDFAST_SOURCE "/tests/released/list-flags \"$(dirname '%s')\"",
                          daemon_program()),
                      0);
-    for (unsigned i = 0; i < f->n_releases; i++) {
-        FILE *flags = open_of_release(&f->releases[i], "flags");
-        struct buffer broken = BUFFER_EMPTY;
-        char line[MAX_LINE];
-        unsigned count = 0;
-
-        while (fgets(line, sizeof line, flags) != NULL) {
-            count++;
-            if (!has_line((const char *)current.data, line)) {
-                buffer_append_format(&broken, "no %s", line);
-            }
+    while (fgets(line, sizeof line, flags) != NULL) {
+        count++;
+        if (!has_line((const char *)current.data, line)) {
+            buffer_append_format(&broken, "no %s", line);
         }
-
-        (void)fclose(flags); /* Only read. */
-        assert_int_not_equal(count, 0);
-        assert_nothing_is_broken(&f->releases[i], &broken);
     }
+
+    (void)fclose(flags); /* Only read. */
+    assert_int_not_equal(count, 0);
+    assert_nothing_is_broken(&broken);
     buffer_close(&current);
 }
 
@@ -377,33 +335,30 @@ static bool is_action(const char *flag)
 
 static void every_released_setting_is_read_from_file_and_environment(void **state)
 {
-    const struct fixture *f = *state;
+    FILE *flags = open_of_release("flags");
+    struct buffer broken = BUFFER_EMPTY;
+    char line[MAX_LINE];
+    char flag[64];
+    unsigned count = 0;
 
+    (void)state;
     assert_true(is_key_unknown("there-is-none"));
-    for (unsigned i = 0; i < f->n_releases; i++) {
-        FILE *flags = open_of_release(&f->releases[i], "flags");
-        struct buffer broken = BUFFER_EMPTY;
-        char line[MAX_LINE];
-        char flag[64];
-        unsigned count = 0;
-
-        while (fgets(line, sizeof line, flags) != NULL) {
-            if (sscanf(line, "holdfastd --%63[a-z-]", flag) != 1 || is_action(flag)) {
-                continue;
-            }
-            count++;
-            if (is_key_unknown(flag)) {
-                buffer_append_format(&broken, "no key %s in the configuration file\n", flag);
-            }
-            if (!is_variable_read(flag)) {
-                buffer_append_format(&broken, "no variable for --%s\n", flag);
-            }
+    while (fgets(line, sizeof line, flags) != NULL) {
+        if (sscanf(line, "holdfastd --%63[a-z-]", flag) != 1 || is_action(flag)) {
+            continue;
         }
-
-        (void)fclose(flags); /* Only read. */
-        assert_int_not_equal(count, 0);
-        assert_nothing_is_broken(&f->releases[i], &broken);
+        count++;
+        if (is_key_unknown(flag)) {
+            buffer_append_format(&broken, "no key %s in the configuration file\n", flag);
+        }
+        if (!is_variable_read(flag)) {
+            buffer_append_format(&broken, "no variable for --%s\n", flag);
+        }
     }
+
+    (void)fclose(flags); /* Only read. */
+    assert_int_not_equal(count, 0);
+    assert_nothing_is_broken(&broken);
 }
 
 /* --- The comparison itself --- */
@@ -476,9 +431,9 @@ static void the_comparison_finds_what_breaks_clients(void **state)
         {SCHEMAS "|Problem|required", "[\"type\"]",
          "field status was always there and is optional\n"},
     };
-    const struct fixture *f = *state;
-    json_t *released = load_newest_openapi(f);
+    json_t *released = load_released_openapi();
 
+    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         json_t *changed = json_deep_copy(released);
         struct buffer broken = BUFFER_EMPTY;
@@ -512,18 +467,18 @@ static void the_comparison_lets_more_be_offered(void **state)
         {SCHEMAS "|SessionRow|properties|color", "{\"type\": \"string\"}"},
         {SCHEMAS "|SessionRow|required", "[\"id\"]"},
     };
-    const struct fixture *f = *state;
-    json_t *released = load_newest_openapi(f);
+    json_t *released = load_released_openapi();
     json_t *changed = json_deep_copy(released);
     struct buffer broken = BUFFER_EMPTY;
 
+    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         change(changed, cases[i].place, cases[i].value);
     }
     change(released, SCHEMAS "|SessionRow|required", NULL); /* So that "id" is a new promise. */
     openapi_compare(released, changed, &broken);
 
-    assert_nothing_is_broken(&f->releases[f->n_releases - 1], &broken);
+    assert_nothing_is_broken(&broken);
     json_decref(changed);
     json_decref(released);
 }
@@ -540,5 +495,5 @@ int main(void)
         cmocka_unit_test(the_comparison_lets_more_be_offered),
     };
 
-    return cmocka_run_group_tests(tests, setup, NULL);
+    return cmocka_run_group_tests(tests, NULL, NULL);
 }
