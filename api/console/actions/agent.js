@@ -4,9 +4,6 @@ import { actionButton, confirmAction, directAction } from './action.js'
 
 const PAUSE_MINUTES = [5, 15, 60, 360, 1440]
 
-/** Below feature level 3, an agent lacks this member. @param {Agent} agent */
-export const hasLevel3 = agent => 'manual' in agent
-
 /** @param {string} ns @param {Agent} agent */
 export function resumeButton(ns, { id }, style = '') {
 	return directAction(`resume ${style}`, [!style && icon('play'), 'Resume'], { right: `write:${ns}`, style }, async () => {
@@ -40,10 +37,9 @@ export function pauseButton(ns, agent) {
 /** @param {string} ns @param {Agent} agent */
 export function limitButton(ns, agent, label = 'Limit…', style = '') {
 	/** @type {Values} */
-	const before = { max_running: String(agent.max_running ?? '') }
-	if (hasLevel3(agent)) before.max_starts_per_minute = String(agent.max_starts_per_minute ?? '')
+	const before = { max_running: String(agent.max_running ?? ''), max_starts_per_minute: String(agent.max_starts_per_minute ?? '') }
 	const limit = (/** @type {string} */ label, /** @type {string} */ name) =>
-		name in before && field(label, { name, value: before[name], type: 'number', min: 1, placeholder: 'No limit' })
+		field(label, { name, value: before[name], type: 'number', min: 1, placeholder: 'No limit' })
 	const open = () =>
 		confirmAction({
 			title: `Limit ${agent.id}`,

@@ -1,7 +1,6 @@
 // Actions on many tasks of an agent. They go in steps, and spare what has changed since the number was shown.
 import { asFailure, command, count, h, number, pathIn, redraw, write } from '../kit.js'
 import { actionButton, confirmAction } from './action.js'
-import { hasLevel3 } from './agent.js'
 
 const KINDS = {
 	retry: { verb: 'Retry', past: 'Retried', member: 'retried', text: 'They start over with all their attempts.' },
@@ -27,13 +26,11 @@ function confirmBulk(ns, agent, { kind, status, total, revision, error, isPartia
 
 	/** Returns whether another step is needed. */
 	async function step() {
-		const fields = hasLevel3(agent) ? { ...filter, cursor } : undefined
-		const answer = await write('POST', pathIn(ns, 'agents', agent.id, kind), fields)
+		const answer = await write('POST', pathIn(ns, 'agents', agent.id, kind), { ...filter, cursor })
 		done += answer[member]
 		cursor = answer.next_cursor ?? undefined
 		redraw()
-		// Without max_revision, tasks that fail again would keep the loop going.
-		return answer.more && (fields !== undefined || done < total)
+		return answer.more
 	}
 
 	async function run() {
@@ -57,7 +54,7 @@ function confirmBulk(ns, agent, { kind, status, total, revision, error, isPartia
 		],
 		typed: kind === 'retry' ? undefined : agent.id,
 		verb: `${verb} ${tasks}`,
-		command: () => command(ns, `agent ${kind}`, [agent.id], { status: filter.status, error, 'max-revision': hasLevel3(agent) && revision }),
+		command: () => command(ns, `agent ${kind}`, [agent.id], { status: filter.status, error, 'max-revision': revision }),
 		progress: () =>
 			hasBegun && h('label', h('span', `${past} ${number(done)} of ${number(total)}`), h('progress', { max: total, value: done })),
 		stop: () => (isStopped = true),
@@ -66,10 +63,9 @@ function confirmBulk(ns, agent, { kind, status, total, revision, error, isPartia
 }
 
 /**
- * Nothing if there are no such tasks, or if the cluster cannot select them.
+ * Nothing if there are no such tasks.
  * @param {string} ns @param {Agent} agent @param {TaskSelection} selection @param {Child} label
  */
 export function bulkButton(ns, agent, selection, label, style = '') {
-	const isPossible = hasLevel3(agent) || (selection.kind === 'retry' && selection.error === undefined)
-	return isPossible && selection.total > 0 && actionButton(label, { right: `write:${ns}`, style }, () => confirmBulk(ns, agent, selection))
+	return selection.total > 0 && actionButton(label, { right: `write:${ns}`, style }, () => confirmBulk(ns, agent, selection))
 }

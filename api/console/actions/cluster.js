@@ -24,10 +24,10 @@ function sizeText(n) {
 /** @param {string} text Digits and an optional unit. */
 const amountOf = text => parseInt(text) * 1024 ** (UNITS.indexOf(text.slice(-1).toUpperCase()) + 1)
 
-/** @param {Namespace} namespace @param {number} level The cluster's feature level. */
-function confirmQuotas(namespace, level) {
+/** @param {Namespace} namespace */
+function confirmQuotas(namespace) {
 	const { name: ns } = namespace
-	const quotas = quotasOf(namespace).filter(it => level >= 3 || it.name !== 'max_answer_bytes')
+	const quotas = quotasOf(namespace)
 	const before = Object.fromEntries(
 		quotas.map(({ name, limit, format }) => [name, limit == null ? '' : format === bytes ? sizeText(limit) : String(limit)])
 	)
@@ -59,11 +59,9 @@ function confirmQuotas(namespace, level) {
 	})
 }
 
-/** @param {Namespace} namespace @param {Cluster | undefined} cluster @param {string} label */
-export const quotaButton = (namespace, cluster, label, style = '') =>
-	actionButton(label, { right: 'admin', style, name: `${label} of ${namespace.name}`.replace('…', '') }, () =>
-		confirmQuotas(namespace, cluster?.feature_level ?? 0)
-	)
+/** @param {Namespace} namespace @param {string} label */
+export const quotaButton = (namespace, label, style = '') =>
+	actionButton(label, { right: 'admin', style, name: `${label} of ${namespace.name}`.replace('…', '') }, () => confirmQuotas(namespace))
 
 /** @param {Member} member @param {Cluster} cluster */
 export function drainButton({ name, drained }, { members }) {

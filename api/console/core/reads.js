@@ -92,9 +92,6 @@ export const readPage = (kind, params = {}, parent = 'v1') => read(`${parent}/${
 /** @returns {Reading<Cluster> | undefined} */
 export const readCluster = () => (may('monitor') ? read('v1/cluster') : undefined)
 
-/** Whether the node lacks this route or its parameters, as an earlier version does. @param {Reading<unknown>} reading */
-export const isUnsupported = ({ failure }) => failure?.status === 400 || failure?.type === 'not-found'
-
 function refreshAll() {
 	refreshedAt = performance.now()
 	lastState = health.state

@@ -1,6 +1,6 @@
 // Why an agent's tasks wait, its failures by type of error, and its workers.
 import {
-	ago, card, clock, columns, count, dot, empty, h, icon, isUnsupported, linkWith, list, loaded, muted, number,
+	ago, card, clock, columns, count, dot, empty, h, icon, linkWith, list, loaded, muted, number,
 	pathIn, read, readPage, shares, shorten, since, steadyUnderPointer, sum, table
 } from '../kit.js'
 import { limitButton, resumeButton } from '../actions/agent.js'
@@ -111,8 +111,5 @@ function workersCard({ ns, params }, { id }) {
 export function agentSummary(route, agent, revision) {
 	/** @type {Reading<Summary>} */
 	const summary = read(pathIn(route.ns, 'agents', agent.id, 'summary'))
-	return [
-		!isUnsupported(summary) && [waitingCard(route, agent, summary), failuresCard(route, agent, revision, summary)],
-		workersCard(route, agent)
-	]
+	return [waitingCard(route, agent, summary), failuresCard(route, agent, revision, summary), workersCard(route, agent)]
 }

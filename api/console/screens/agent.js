@@ -53,7 +53,7 @@ function schedules({ ns, params }, { id }) {
 		{
 			id: it => it.id,
 			columns: [
-				['Schedule', it => [h('b', it.id), it.warnings?.map(text => h('span.detail', text))]],
+				['Schedule', it => [h('b', it.id), it.warnings.map(text => h('span.detail', text))]],
 				['When', it => [h('code', it.cron), h('span.detail', it.time_zone)]],
 				['State', it => (it.paused ? dot('warn', 'Paused') : dot('good', 'Active')), 'short'],
 				['Last', it => (it.last_at ? time(it.last_at) : '–'), 'number'],

@@ -1,6 +1,6 @@
 // What needs attention, each with its remedy.
 import {
-	QUOTA_WARNING, ago, card, count, h, health, icon, isAhead, isUnsupported, link, loaded, percent, readPage,
+	QUOTA_WARNING, ago, card, count, h, health, icon, isAhead, link, loaded, percent, readPage,
 	roughly, sentence, steadyUnderPointer
 } from '../kit.js'
 import { quotaButton, quotasOf } from '../actions/cluster.js'
@@ -40,12 +40,12 @@ function ofFailing({ namespace: ns, id, failed, last_failed_at }) {
 	return [{ id: `failure ${ns} ${id}`, tone: 'warn', text, remedy: link('agents', { ns, id }, 'See the failures') }]
 }
 
-/** @param {Namespace} namespace @param {Cluster | undefined} cluster @returns {Concern[]} */
-const ofQuotas = (namespace, cluster) =>
+/** @param {Namespace} namespace @returns {Concern[]} */
+const ofQuotas = namespace =>
 	quotasOf(namespace).flatMap(({ name, fraction, limit, format }) => {
 		if (fraction === null || fraction <= QUOTA_WARNING) return []
 		const use = ` uses ${percent(fraction)} of its ${format(limit ?? 0)}${QUOTA_NOUNS[name]}. At the quota, its writes are rejected.`
-		const remedy = quotaButton(namespace, cluster, 'Change the quota', 'link')
+		const remedy = quotaButton(namespace, 'Change the quota', 'link')
 		return [{ id: `${name} ${namespace.name}`, tone: fraction < 1 ? 'warn' : 'bad', text: [h('b', namespace.name), use], remedy }]
 	})
 
@@ -63,11 +63,11 @@ export function attentionCard(cluster) {
 		...(cluster ? ofCluster(cluster) : []),
 		...firstFew(waiting.data?.items.flatMap(ofWaiting) ?? [], 'without a worker'),
 		...firstFew(failing.data?.items.flatMap(ofFailing) ?? [], 'with new failures'),
-		...firstFew(fullest.data?.items.flatMap(it => ofQuotas(it, cluster)) ?? [], 'near a quota')
+		...firstFew(fullest.data?.items.flatMap(ofQuotas) ?? [], 'near a quota')
 	]
 	const title = health.state === 'stale' ? 'What to do' : 'Needs attention'
 	const { rows, news } = steadyUnderPointer(title, concerns, it => it.id, fullest.changes)
-	const broken = [waiting, failing, fullest].find(it => it.failure && !isUnsupported(it) && health.state === 'live')
+	const broken = [waiting, failing, fullest].find(it => it.failure && health.state === 'live')
 	const row = (/** @type {Concern} */ { id, tone, text, remedy }) =>
 		h('li', { key: id, class: tone }, icon(tone === 'bad' ? tone : 'warn'), h('p', text), remedy)
 	return (

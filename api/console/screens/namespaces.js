@@ -1,5 +1,5 @@
 // The namespaces with their size, quotas and unfinished tasks.
-import { empty, field, filters, h, heading, link, list, meter, number, readCluster, readPage, switcher } from '../kit.js'
+import { empty, field, filters, h, heading, link, list, meter, number, readPage, switcher } from '../kit.js'
 import { quotaButton, quotasOf } from '../actions/cluster.js'
 
 const RANKED = 100
@@ -17,7 +17,6 @@ const use = name => (/** @type {Namespace} */ namespace) =>
 /** @param {Route} route */
 export function namespacesScreen({ params: { sort, prefix, cursor } }) {
 	const reading = readPage('namespaces', sort ? { sort, prefix, limit: RANKED } : { stats: true, order: 'asc', prefix, cursor })
-	const cluster = readCluster()?.data
 	const orders = switcher('segments', 'Order', [
 		['By name', { sort: null, cursor: null }, !sort],
 		['By size', { sort: 'bytes', cursor: null }, sort === 'bytes'],
@@ -35,7 +34,7 @@ export function namespacesScreen({ params: { sort, prefix, cursor } }) {
 				['Unfinished tasks', use('max_tasks'), 'number'],
 				['Stored responses', use('max_answer_bytes'), 'number'],
 				['Write limit', ({ quotas }) => (quotas.writes_per_s == null ? '–' : `${number(quotas.writes_per_s)}/s`), 'number'],
-				['Action', it => quotaButton(it, cluster, 'Quotas…'), 'action']
+				['Action', it => quotaButton(it, 'Quotas…'), 'action']
 			],
 			none: empty('No namespace matches', 'To create one with a quota:', 'holdfast namespace create shop --max-bytes 10G')
 		})

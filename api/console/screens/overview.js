@@ -1,6 +1,6 @@
 // The state of the cluster in one sentence, and the cards below it.
 import {
-	announceChange, bytes, card, count, empty, h, heading, health, icon, isUnsupported, link, loaded, meter, muted,
+	announceChange, bytes, card, count, empty, h, heading, health, icon, link, loaded, meter, muted,
 	number, read, readPage, steadyUnderPointer, switcher, table
 } from '../kit.js'
 import { quotasOf } from '../actions/cluster.js'
@@ -84,7 +84,7 @@ export function overviewScreen({ params }) {
 			heading(title, detail, charts && range)
 		),
 		attentionCard(cluster.data), isEmpty && firstSteps(), charts,
-		h('div.pair', membersCard(cluster), !isEmpty && !isUnsupported(largest) && largestCard(largest))
+		h('div.pair', membersCard(cluster), !isEmpty && largestCard(largest))
 	]
 	return { main }
 }

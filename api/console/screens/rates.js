@@ -1,5 +1,5 @@
 // The charts of the overview: requests, response time and ended tasks.
-import { card, duration, h, isUnsupported, lineChart, link, loaded, may, number, read, sum } from '../kit.js'
+import { card, duration, h, lineChart, link, loaded, may, number, read, sum } from '../kit.js'
 
 const STEPS_PER_MINUTE = 6
 /** Each point covers this many steps, so that single requests do not dominate the line. */
@@ -78,7 +78,6 @@ const tasks = rates =>
 export function rateCards(minutes) {
 	/** @type {Reading<Rates>} */
 	const reading = read('v1/cluster/rates', { steps: minutes * STEPS_PER_MINUTE })
-	if (isUnsupported(reading)) return null
 	const missing = reading.data?.missing.join(', ')
 	return h(
 		'div.charts',

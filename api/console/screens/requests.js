@@ -63,7 +63,7 @@ export function requestsScreen({ params }) {
 			['Deletions and refusals', { kind: 'audit', cursor: null }, isAudit]
 		]),
 		filters('Search', field('Request id, target, namespace or token', { name: 'q', value: params.q })),
-		missing && callout('warn', `The requests of ${missing} are missing`, 'A member is down, or has an earlier version.'),
+		missing && callout('warn', `The requests of ${missing} are missing`, 'A member is down, or did not respond in time.'),
 		list(title, pageOf(reading, params), { id: it => `${it.node} ${it.id} ${it.action} ${it.target}`, columns: columns(isAudit), none })
 	]
 	return { main }

@@ -83,7 +83,6 @@ function details(ns, task) {
 
 /** @param {string} ns @param {Task} task */
 function childList(ns, { id, children }) {
-	if (children === undefined) return null // Below feature level 5.
 	const { data } = readPage('tasks', { parent: id }, pathIn(ns))
 	if (!data?.items.length) return null
 	return section(
