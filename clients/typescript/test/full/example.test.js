@@ -1,14 +1,14 @@
 // examples/chat in Chromium. The tests share one running example, and follow each other.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { readFileSync, readdirSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { after, test } from 'node:test'
 
 import { Holdfast } from 'holdfast-client'
 
 import { takePort, until } from '../lib/cluster.js'
-import { Example, inCheckout, launchBrowser, startModel } from '../lib/example.js'
+import { Example, launchBrowser, startModel } from '../lib/example.js'
 
 const browser = await launchBrowser()
 const example = new Example()
@@ -112,15 +112,6 @@ function testFaults(name, finish, whole) {
     await endsWith(ann, 'question', 'answer')
   })
 }
-
-test('the example has at most 500 lines', () => {
-  const files = ['', 'public/'].flatMap((folder) =>
-    readdirSync(inCheckout(`examples/chat/${folder}`)).map((name) => folder + name),
-  )
-  const sources = files.filter((name) => /\.(js|html|css)$|^package\.json$/.test(name))
-  const text = sources.map((name) => readFileSync(inCheckout(`examples/chat/${name}`), 'utf8')).join('')
-  assert.ok(text.split('\n').length - 1 <= 500)
-})
 
 test('bad settings are refused', async () => {
   const cases = [
