@@ -135,9 +135,7 @@ clients_tests = \
 	tests/console/full/ways-in.test.js \
 	tests/console/full/writes.test.js \
 	tests/released/test_clients \
-	tests/released/test_clients_full \
 	tests/released/test_helpers \
-	tests/released/test_programs \
 	tests/released/test_stored_data \
 	tests/released/test_unfinished_tasks
 

@@ -19,7 +19,6 @@ declare -A file_of=() # For each part, the name of the file that records its pas
 ignored_by_all='.*\.md$|tests/(manual|deploy|interop)/|tools/release$|tools/compare/(modes|lib|report|turns)/'
 ignored_by_all+='|tools/compare/bench-(compare|recovery)$|tests/unit/tools/(test_bench_all$|bench_outputs/)'
 ignored_by_core='(clients/(typescript|python/(src|tests))|examples|tests/console)/|clients/Makefile\.inc$'
-ignored_by_core+='|tests/released/(exceptions|omitted)$'
 ignored_by_clients='tests/(unit|sim|fuzz|faults|cluster)/'
 never_ignored=(docs/compatibility.md clients/python/tests/launcher.py)
 
