@@ -7,7 +7,7 @@ import type { Caller } from './caller.js'
 import type { Cluster } from './cluster.js'
 import { Aborted, HoldfastError, isInvalidRequest, isUnserved } from './errors.js'
 import type { Operation } from './operation.js'
-import { UPGRADE_CHECK_MS, after, now } from './time.js'
+import { BATCHING_PAUSE_MS, after, now } from './time.js'
 import type { Problem } from './types.js'
 
 const INTERVAL_MS = 50
@@ -203,7 +203,7 @@ export class DraftSender {
 
   /** The batch has failed as a whole. If a draft fails alone too, it reports the cause. */
   #sendSeparately(drafts: DraftSource[], isRouteServed: boolean): void {
-    if (!isRouteServed) this.#unbatched_until = now() + UPGRADE_CHECK_MS
+    if (!isRouteServed) this.#unbatched_until = now() + BATCHING_PAUSE_MS
     for (const draft of drafts) addTo(this.#due, draft, draft)
   }
 

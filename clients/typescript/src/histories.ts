@@ -4,7 +4,7 @@ import { bodyOf, type SendOptions } from './call.js'
 import type { Cluster, Scope } from './cluster.js'
 import { isUnserved } from './errors.js'
 import type { Operation } from './operation.js'
-import { UPGRADE_CHECK_MS, now, within } from './time.js'
+import { BATCHING_PAUSE_MS, now, within } from './time.js'
 import { transactionOf } from './transaction.js'
 
 const MOST_UNSHARED = 4
@@ -76,7 +76,7 @@ export class Histories {
       if (isUnserved(error)) throw error
     }
     // The pages are too large together, one of them is refused, or a proxy does not allow the request.
-    this.#unbatched_until = now() + UPGRADE_CHECK_MS
+    this.#unbatched_until = now() + BATCHING_PAUSE_MS
     return []
   }
 }

@@ -15,9 +15,9 @@ export interface components {
             oldest_wait_ms?: number | null;
             /**
              * Format: date-time
-             * @description When a task last reached the status failed. Omitted below feature level 3.
+             * @description When a task last reached the status failed.
              */
-            last_failed_at?: string | null;
+            last_failed_at: string | null;
         };
         AgentFields: {
             metadata?: components["schemas"]["Metadata"] | null;
@@ -25,9 +25,9 @@ export interface components {
             max_running?: number | null;
             /** @description No task starts for this long. If omitted, an existing pause continues. */
             pause_ms?: number | null;
-            /** @description The maximum attempts started per minute, across all workers. Unchanged if omitted. Requires feature level 3. */
+            /** @description The maximum attempts started per minute, across all workers. Unchanged if omitted. */
             max_starts_per_minute?: number | null;
-            /** @description People handle its tasks, so GET /v1/agents excludes it. Unchanged if omitted. Requires feature level 3. */
+            /** @description People handle its tasks, so GET /v1/agents excludes it. Unchanged if omitted. */
             manual?: boolean | null;
         };
         AgentPage: {
@@ -108,9 +108,9 @@ export interface components {
             max_running?: number | null;
             /** @description No task starts for this long. */
             pause_ms?: number | null;
-            /** @description The maximum attempts started per minute, across all workers. Unchanged if omitted. Requires feature level 3. */
+            /** @description The maximum attempts started per minute, across all workers. Unchanged if omitted. */
             max_starts_per_minute?: number | null;
-            /** @description People handle its tasks, so GET /v1/agents excludes it. Unchanged if omitted. Requires feature level 3. */
+            /** @description People handle its tasks, so GET /v1/agents excludes it. Unchanged if omitted. */
             manual?: boolean | null;
         };
         /** @description A kind of worker, without its counts. */
@@ -123,10 +123,8 @@ export interface components {
             revision: number;
             /** Format: date-time */
             created_at: string;
-            /** @description Omitted below feature level 3. */
-            max_starts_per_minute?: number | null;
-            /** @description Omitted below feature level 3. */
-            manual?: boolean;
+            max_starts_per_minute: number | null;
+            manual: boolean;
         };
         Append: {
             first_seq: number;
@@ -522,7 +520,7 @@ export interface components {
             created_at: string;
             /** @description The claim that contains the audience, such as client_id or azp. */
             audience_claim: string;
-            /** @description The https URL of the JWK set, from which the nodes refresh the keys. Setting keys without it removes it. Requires feature level 4. */
+            /** @description The https URL of the JWK set, from which the nodes refresh the keys. Setting keys without it removes it. */
             keys_url?: string | null;
         };
         /**
@@ -560,7 +558,7 @@ export interface components {
             origins?: string[] | null;
             /** @description The claim that contains the audience, such as client_id or azp. Default: "aud". */
             audience_claim?: string | null;
-            /** @description The https URL of the JWK set, from which the nodes refresh the keys. Setting keys without it removes it. Requires feature level 4. */
+            /** @description The https URL of the JWK set, from which the nodes refresh the keys. Setting keys without it removes it. */
             keys_url?: string | null;
         };
         IssuerPage: {
@@ -585,7 +583,7 @@ export interface components {
             origins?: string[] | null;
             /** @description The claim that contains the audience, such as client_id or azp. */
             audience_claim?: string | null;
-            /** @description The https URL of the JWK set, from which the nodes refresh the keys. Setting keys without it removes it. Requires feature level 4. */
+            /** @description The https URL of the JWK set, from which the nodes refresh the keys. Setting keys without it removes it. */
             keys_url?: string | null;
         };
         ItemPage: {
@@ -645,8 +643,8 @@ export interface components {
              * @enum {string|null}
              */
             wanted: "voter" | "standby" | "spare" | "auto" | "removed" | null;
-            /** @description The member never votes, and is removed when it stops or stays unresponsive. Omitted below feature level 3. */
-            temporary?: boolean;
+            /** @description The member never votes, and is removed when it stops or stays unresponsive. */
+            temporary: boolean;
             /** @description The member must not become leader. */
             drained: boolean;
             /** @description The member needs a state transfer: it lacks log entries that the leader no longer has. */
@@ -708,8 +706,8 @@ export interface components {
             /** Format: date-time */
             created_at: string;
             stats?: components["schemas"]["Stats"];
-            /** @description open, read-only or importing; later versions may add modes. Absent below feature level 3. */
-            mode?: string;
+            /** @description open, read-only or importing; later versions may add modes. */
+            mode: string;
         };
         NamespaceFields: {
             metadata?: components["schemas"]["Metadata"] | null;
@@ -737,7 +735,7 @@ export interface components {
             /** @description Makes the append safe to retry. Give an id to all events or to none. */
             id?: string | null;
             type: string;
-            /** @description Any JSON value that fits in the 4 MiB request. More than 256 KiB requires feature level 3. */
+            /** @description Any JSON value that fits in the 4 MiB request. */
             data: unknown;
         };
         NewMember: {
@@ -756,15 +754,8 @@ export interface components {
             invitation?: string | null;
             /** @description Replace the member with this name if it has been unresponsive for 30 s, all other voters are healthy, and the node has the cluster's authority. Sent by nodes started with --replace-lost. */
             replace_lost?: boolean;
-            /** @description Add the node as a temporary member. Sent by nodes started with --temporary. Requires feature level 3. */
+            /** @description Add the node as a temporary member. Sent by nodes started with --temporary. */
             temporary?: boolean;
-            /** @description Replace the member with this id and name, whose node has found damage on its disk. Only nodes of version 0.5.0 send this, and only a leader of that version accepts it. */
-            damaged_id?: string | null;
-            /**
-             * @description Required with damaged_id. After a damaged state, the mirror is copied again.
-             * @enum {string|null}
-             */
-            damaged_part?: "log" | "state" | null;
         };
         NewTask: {
             /** @description If the id exists, nothing is created. If omitted, the server generates one. */
@@ -783,7 +774,7 @@ export interface components {
             when_busy?: components["schemas"]["WhenBusy"] | null;
             /** @description The id of a task that waits for this one to finish. */
             blocks?: string | null;
-            /** @description The id of an unfinished task whose child this one is. Excludes blocks and lane. Requires feature level 5. */
+            /** @description The id of an unfinished task whose child this one is. Excludes blocks and lane. */
             parent?: string | null;
             /** @description Each step counts as one hour of waiting. Default: 0. */
             priority?: number | null;
@@ -953,7 +944,7 @@ export interface components {
             max_tasks?: number | null;
             /** @description The write rate limit, across all nodes. */
             writes_per_s?: number | null;
-            /** @description The limit on responses stored for idempotency keys. Requires feature level 3. */
+            /** @description The limit on responses stored for idempotency keys. */
             max_answer_bytes?: number | null;
         };
         /** @description Cluster-wide counts for one interval. */
@@ -981,7 +972,7 @@ export interface components {
             bounds_ms: number[];
             /** @description Completed intervals, oldest first. */
             steps: components["schemas"]["RateStep"][];
-            /** @description Members excluded because they did not respond within 500 ms plus three round trips, or run an earlier version. */
+            /** @description Members excluded because they did not respond within 500 ms plus three round trips. */
             missing: string[];
         };
         /** @description A slow or audited request. */
@@ -1015,7 +1006,7 @@ export interface components {
         /** @description Requests that the members have recorded since they started. */
         RecordedRequests: {
             items: components["schemas"]["RecordedRequest"][];
-            /** @description Members excluded because they did not respond within 500 ms plus three round trips, or run an earlier version. */
+            /** @description Members excluded because they did not respond within 500 ms plus three round trips. */
             missing: string[];
         };
         /** @description What a slow request waited for. */
@@ -1088,7 +1079,7 @@ export interface components {
             /** @description The number of the last completed archiveNow request. */
             completed: number;
         };
-        /** @description A body without any of these fields is ignored. The fields require feature level 3. */
+        /** @description Every body is parsed, and an unknown field is refused with 400. Without a body, or with {}, all failed tasks are selected. */
         RetryAgentRequest: {
             /** @description Only tasks with this error type. Null or empty selects tasks without one. */
             error_type?: string | null;
@@ -1104,7 +1095,7 @@ export interface components {
             next_cursor?: string | null;
         };
         RetryTaskRequest: {
-            /** @description Let a queued task skip its backoff or delay. Requires feature level 3. */
+            /** @description Let a queued task skip its backoff or delay. */
             now?: boolean | null;
         };
         /** @description Discard all events above this number. */
@@ -1139,7 +1130,7 @@ export interface components {
          */
         ScheduleFields: {
             /**
-             * @description A cron expression, or @every and a duration.
+             * @description A cron expression, or @every and a duration. Each number of the duration needs a unit: @every 1h30 is refused with 400. A stored or imported schedule with such a duration keeps its interval, and has a warning.
              * @example 0 9 * * mon-fri
              * @example @every 90s
              */
@@ -1160,7 +1151,7 @@ export interface components {
         /** @description Omitted fields are unchanged. task is replaced, not merged. */
         SchedulePatch: {
             /**
-             * @description A cron expression, or @every and a duration.
+             * @description A cron expression, or @every and a duration. Each number of the duration needs a unit: @every 1h30 is refused with 400. A stored or imported schedule with such a duration keeps its interval, and has a warning.
              * @example 0 9 * * mon-fri
              * @example @every 90s
              */
@@ -1384,7 +1375,7 @@ export interface components {
             name: string;
             /** @description How long to wait. Ignored if the wait already exists. */
             timeout_ms: number;
-            /** @description Also make the task due when it has no unfinished children. The wait stays open. Requires feature level 5. */
+            /** @description Also make the task due when it has no unfinished children. The wait stays open. */
             children?: boolean | null;
         };
         /**
@@ -1402,21 +1393,21 @@ export interface components {
             lane: string | null;
             parallel: number;
             blocks: string | null;
-            /** @description The task whose child this one is. Omitted below feature level 5. */
-            parent?: string | null;
+            /** @description The task whose child this one is. */
+            parent: string | null;
             blocked_by: number;
             priority: number;
             status: components["schemas"]["TaskStatus"];
             attempt: number;
             max_attempts: number;
-            /** @description The delay after the first failed attempt. Omitted below feature level 4. */
-            backoff_ms?: number;
-            /** @description The maximum backoff, or null for the default. Omitted below feature level 4. */
-            max_backoff_ms?: number | null;
-            /** @description The time limit for one attempt. Omitted below feature level 4. */
-            timeout_ms?: number | null;
-            /** @description How long the finished task is kept. Omitted below feature level 4. */
-            retention_ms?: number;
+            /** @description The delay after the first failed attempt. */
+            backoff_ms: number;
+            /** @description The maximum backoff, or null for the default. */
+            max_backoff_ms: number | null;
+            /** @description The time limit for one attempt. */
+            timeout_ms: number | null;
+            /** @description How long the finished task is kept. */
+            retention_ms: number;
             epoch: number;
             /** @description The instance that has the task, as AGENT/INSTANCE. */
             holder: string | null;
@@ -1434,7 +1425,7 @@ export interface components {
             revision: number;
             /** @description From createTasks: the id already existed, so nothing was created. */
             duplicate?: boolean;
-            /** @description The latest unsuccessful attempts, oldest first. Omitted by writes, by lists without values, and below feature level 3. */
+            /** @description The latest unsuccessful attempts, oldest first. Omitted by writes, and by lists without values. */
             attempts?: components["schemas"]["TaskAttempt"][];
             /** @description Any JSON value. Omitted by writes, and by lists without values. */
             payload?: unknown;
@@ -1443,16 +1434,16 @@ export interface components {
             /** @description Any JSON value. Omitted by writes, and by lists without values. */
             result?: unknown;
             waiting?: components["schemas"]["Waiting"];
-            /** @description The number of its steps and waits. Omitted below feature level 4. */
-            steps?: number;
-            /** @description The size of their names, values and errors. Omitted below feature level 4. */
-            step_bytes?: number;
-            /** @description The name of the wait for which the task is queued. Omitted below feature level 4. */
-            suspended_on?: string | null;
-            /** @description The number of its unfinished children. Omitted below feature level 5. */
-            children?: number;
-            /** @description The task is suspended, and becomes due when its last child finishes. Omitted below feature level 5. */
-            waits_for_children?: boolean;
+            /** @description The number of its steps and waits. */
+            steps: number;
+            /** @description The size of their names, values and errors. */
+            step_bytes: number;
+            /** @description The name of the wait for which the task is queued. */
+            suspended_on: string | null;
+            /** @description The number of its unfinished children. */
+            children: number;
+            /** @description The task is suspended, and becomes due when its last child finishes. */
+            waits_for_children: boolean;
         };
         TaskAttempt: {
             attempt: number;
@@ -1485,8 +1476,8 @@ export interface components {
             agent_id: string;
             attempt: number;
             cancelling: boolean;
-            /** @description Whether the task waits for a signal. Omitted by nodes before version 0.4.0. */
-            suspended?: boolean;
+            /** @description Whether the task waits for a signal. */
+            suspended: boolean;
         };
         TaskPage: {
             items: components["schemas"]["Task"][];

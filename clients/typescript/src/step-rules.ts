@@ -4,8 +4,7 @@ import { isInvalidRequest, messageOf, type HoldfastError } from './errors.js'
 import { Fail } from './task-errors.js'
 import type { StepRecord, Task } from './types.js'
 
-// The defaults of a task.
-const BACKOFF_MS = 1000
+// The default of a task.
 const LONGEST_BACKOFF_MS = 3_600_000
 
 /** The retry policy of one step. Each option defaults to the task's setting. */
@@ -28,7 +27,7 @@ export const checkWaitOptions = is.object({ timeout_ms: is.milliseconds }, ['tim
 /** The delay after a step's failure number `count`. */
 export function backoffOf(count: number, error: unknown, task: Task, options: StepOptions = {}): number {
   if (error instanceof Fail && error.delay_ms !== undefined) return error.delay_ms
-  const first_ms = options.backoff_ms ?? task.backoff_ms ?? BACKOFF_MS
+  const first_ms = options.backoff_ms ?? task.backoff_ms
   const longest_ms = options.max_backoff_ms ?? Math.max(task.max_backoff_ms ?? LONGEST_BACKOFF_MS, first_ms)
   return Math.min(first_ms * 2 ** (count - 1), longest_ms)
 }

@@ -3,8 +3,8 @@
 const LONGEST_TIMER_MS = 2 ** 31 - 1
 const FIRST_PAUSE_MS = 50
 const LONGEST_PAUSE_MS = 2000
-/** After this time, a feature that a node or proxy has refused is tried again. */
-export const UPGRADE_CHECK_MS = 60_000
+/** How long requests are sent separately after a node or proxy has refused a batch. */
+export const BATCHING_PAUSE_MS = 60_000
 
 type Cancel = () => void
 

@@ -298,11 +298,3 @@ for (const [endpoints, deadline_ms, times] of [
     assert.deepEqual([fake.requests.map(({ at_ms }) => at_ms), putting.error.name], [times, 'OutcomeUnknown'])
   })
 }
-
-test('a retry of many tasks is not sent to a node that would ignore its filter', async (t) => {
-  const fake = new Fake(t)
-  const retrying = watch(fake.hf.agents.retry('a', { error_type: 'Timeout' }))
-  await fake.answer(/^GET agents\/a$/, { status: 200, json: { id: 'a' } })
-  assert.match(retrying.error.message, /requires feature level 3/)
-  await fake.expectNo()
-})

@@ -88,7 +88,6 @@ test('large parts are spread over several batches', async (t) => {
 })
 
 for (const [cause, answer] of Object.entries({
-  'an earlier release': problem(404, 'not-found', { detail: 'unknown API path' }),
   'a proxy': { status: 403, text: 'Forbidden' },
   'a response without results': { status: 200, json: {} },
 })) {

@@ -193,8 +193,8 @@ test('encodeVector takes any array of numbers, and nothing else', () => {
     assert.throws(() => encodeVector(vector), { name: 'InvalidArgument' })
 })
 
-test("an older node's 404 is no empty result", async () => {
+test('a 404 is no empty result', async () => {
   const fetch = async () => new Response('{"type":"/problems/not-found","status":404}', { status: 404 })
-  const old = new Holdfast({ endpoints: ['127.0.0.1:1'], fetch })
-  await assert.rejects(old.items.search({ prefix: 'm/', field: 'v', vector: [1] }), { name: 'NotFound' })
+  const refused = new Holdfast({ endpoints: ['127.0.0.1:1'], fetch })
+  await assert.rejects(refused.items.search({ prefix: 'm/', field: 'v', vector: [1] }), { name: 'NotFound' })
 })

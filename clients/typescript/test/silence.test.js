@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 
-import { Fake, problem, watch } from './lib/fake.js'
+import { Fake, watch } from './lib/fake.js'
 
 const EVENT = 'id: 1\ndata: {"seq":1}\n\n'
 const stream = (...pieces) => ({
@@ -10,14 +10,6 @@ const stream = (...pieces) => ({
   headers: { 'content-type': 'text/event-stream' },
   pieces,
   finally: 'stall',
-})
-
-test("rule 16: an older node's refusal of heartbeat_ms is not reported", async (t) => {
-  const fake = new Fake(t)
-  const first = fake.hf.sessions.follow('s', { heartbeat_ms: 1000 }).next()
-  await fake.answer(/heartbeat_ms/, problem(400, 'invalid-request'))
-  await fake.answer(/events$/, stream())
-  assert.deepEqual([(await first).value.type, fake.errors], ['open', []])
 })
 
 for (const [name, pieces, type, n_requests] of [

@@ -19,7 +19,7 @@ from ._cluster import Cluster, Scope
 from ._errors import HoldfastError, Unavailable
 from ._operation import Operation, Options, given, transaction_of
 from ._sync.call import call
-from ._time import UPGRADE_CHECK_MS, now
+from ._time import BATCHING_PAUSE_MS, now
 
 MOST_UNSHARED = 4
 BATCH_READS = 32
@@ -103,7 +103,7 @@ class AsyncHistories:
             # Stop batching for a while: the pages are too large together, a read was rejected, or a
             # proxy blocks transactions.
             case _:
-                self._batches_from = now() + UPGRADE_CHECK_MS
+                self._batches_from = now() + BATCHING_PAUSE_MS
 
     def _end(self, batch: Batch, sending: asyncio.Task[None]) -> None:
         if self._open is batch:  # _send() was cancelled before it began.

@@ -194,18 +194,18 @@ class TaskRow(TaskChange):
     result: Any
     attempts: list[TaskAttempt] | None = dataclasses.field(default=None, kw_only=True)
     waiting: Waiting | None = dataclasses.field(default=None, kw_only=True)
-    backoff_ms: int | None = dataclasses.field(default=None, kw_only=True)
+    backoff_ms: int = dataclasses.field(default=1000, kw_only=True)
     max_backoff_ms: int | None = dataclasses.field(default=None, kw_only=True)
     timeout_ms: int | None = dataclasses.field(default=None, kw_only=True)
-    retention_ms: int | None = dataclasses.field(default=None, kw_only=True)
-    steps: int | None = dataclasses.field(default=None, kw_only=True)
-    """The number of stored steps and waits. None below feature level 4."""
-    step_bytes: int | None = dataclasses.field(default=None, kw_only=True)
+    retention_ms: int = dataclasses.field(default=86_400_000, kw_only=True)
+    steps: int = dataclasses.field(default=0, kw_only=True)
+    """The number of stored steps and waits."""
+    step_bytes: int = dataclasses.field(default=0, kw_only=True)
     suspended_on: str | None = dataclasses.field(default=None, kw_only=True)
     parent: str | None = dataclasses.field(default=None, kw_only=True)
-    children: int | None = dataclasses.field(default=None, kw_only=True)
-    """The number of unfinished children. None below feature level 5."""
-    waits_for_children: bool | None = dataclasses.field(default=None, kw_only=True)
+    children: int = dataclasses.field(default=0, kw_only=True)
+    """The number of unfinished children."""
+    waits_for_children: bool = dataclasses.field(default=False, kw_only=True)
 
 
 @dataclass(frozen=True)
@@ -264,7 +264,7 @@ class AgentRow:
     metadata: dict[str, str]
     max_running: int | None
     max_starts_per_minute: int | None
-    manual: bool | None
+    manual: bool
     paused_until: datetime | None
     revision: int
     created_at: datetime

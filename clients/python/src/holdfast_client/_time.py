@@ -5,7 +5,7 @@ from time import monotonic
 
 FIRST_PAUSE_MS = 50
 LONGEST_PAUSE_MS = 2000
-UPGRADE_CHECK_MS = 60_000  # How long to wait before retrying a feature that an older node rejected.
+BATCHING_PAUSE_MS = 60_000  # How long requests are sent separately after a batch was rejected.
 
 # Not the default generator: if applications seed it, all their processes get the same jitter.
 random = SystemRandom().random

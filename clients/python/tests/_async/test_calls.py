@@ -19,7 +19,6 @@ from holdfast_client import (
     AsyncHoldfast,
     Event,
     Fenced,
-    HoldfastError,
     InvalidArgument,
     Open,
     OutcomeUnknown,
@@ -423,13 +422,6 @@ async def test_rule_32_the_user_agent_has_the_version_of_the_package(fake):
     await fake.client().as_async().tasks.cancel("t")
     assert requests[0].headers["user-agent"] == f"holdfast-client-python/{project['version']}"
     assert (requests[0].headers["content-length"], requests[0].text) == ("0", b"")
-
-
-async def test_a_bulk_retry_is_not_sent_to_nodes_that_would_ignore_its_filter(fake):
-    requests = script(fake, ok({"id": "a"}))
-    with pytest.raises(HoldfastError, match="feature level 3"):
-        await fake.client().as_async().agents.retry("a", error_type="Timeout")
-    assert len(requests) == 1
 
 
 async def test_get_works_behind_a_gateway_that_hides_all_headers(cluster):

@@ -20,7 +20,6 @@ from holdfast_client import (
     Event,
     Fenced,
     Holdfast,
-    HoldfastError,
     InvalidArgument,
     Open,
     OutcomeUnknown,
@@ -417,13 +416,6 @@ def test_rule_32_the_user_agent_has_the_version_of_the_package(fake):
     fake.client().as_sync().tasks.cancel("t")
     assert requests[0].headers["user-agent"] == f"holdfast-client-python/{project['version']}"
     assert (requests[0].headers["content-length"], requests[0].text) == ("0", b"")
-
-
-def test_a_bulk_retry_is_not_sent_to_nodes_that_would_ignore_its_filter(fake):
-    requests = script(fake, ok({"id": "a"}))
-    with pytest.raises(HoldfastError, match="feature level 3"):
-        fake.client().as_sync().agents.retry("a", error_type="Timeout")
-    assert len(requests) == 1
 
 
 def test_get_works_behind_a_gateway_that_hides_all_headers(cluster):

@@ -43,7 +43,7 @@ async def counted(task):
 
 
 async def rounds(task):
-    """It uses only what the client of 0.4.0 has."""
+    """The client of the previous release runs this too."""
 
     async def branch(number, name, seconds):
         await task.step(f"{number}/{name}/slow", lambda s: asyncio.sleep(seconds, count(s.name)))

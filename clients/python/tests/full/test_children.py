@@ -1,11 +1,11 @@
-"""Child tasks at their limits, through kills, and below their feature level."""
+"""Child tasks at their limits, and through kills."""
 
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from cluster import Cluster, until
+from cluster import until
 from steps_lib import DAY_MS, ended, own_records, run, suspended, working
 
 PACKAGE = Path(__file__).parents[2]
@@ -69,10 +69,3 @@ def test_a_page_has_at_most_1_mib_and_results_beyond_32_mib_fail_the_task(hf):
         with working(hf, parent_of(136)):
             task = ended(hf, "large")
     assert (task.attempt, "exceed a task's 32 MiB" in task.error.message) == (1, True)
-
-
-def test_at_feature_level_4_nothing_is_created():
-    with Cluster(size=1, flags=["--feature-level", "4"]) as cluster:
-        task = run(cluster.client(), parent_of(1))
-    assert task.error.message == "task.children() requires feature level 5: upgrade the cluster"
-    assert (task.attempt, task.steps, task.children) == (3, 0, None)

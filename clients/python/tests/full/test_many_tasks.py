@@ -1,4 +1,4 @@
-"""Many tasks and drafts at once, on real nodes. tests/released also runs this on older nodes."""
+"""Many tasks and drafts at once, on real nodes. tests/released repeats this on released nodes."""
 
 import asyncio
 import threading
@@ -13,7 +13,7 @@ from holdfast_client._background import commits
 from steps_lib import ended, working
 
 LEASE = {"ttl_ms": PATIENCE_S * 1000}
-DRAFTS_PER_SESSION = 30  # Nodes of feature level 2 show a follower at most 32.
+DRAFTS_PER_SESSION = 30
 
 
 def create(hf, ids, **fields):

@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 from cluster import DAEMON, PATIENCE_S, Cluster, erase, until
-from holdfast_client import Conflict, NotFound, RunEnded
+from holdfast_client import Conflict, NotFound
 from relay import Relay
 from steps_lib import DAY_MS, as_kind, ended, run, said, say, statuses, suspended, working
 
@@ -232,57 +232,6 @@ def test_a_wait_survives_the_move_to_another_cluster(
             assert (ended(moved).result, said(moved)) == ([None, "yes"], ["asked"])
 
 
-def commit_of(data_format):
-    text = (TOP / "docs/compatibility.md").read_text()
-    commit = re.search(rf"\| {data_format} \| `(\w{{40}})`", text)[1]
-    if subprocess.run(["git", "-C", TOP, "cat-file", "-e", commit]).returncode != 0:
-        pytest.skip(f"the Git history does not contain {commit}")
-    return commit
-
-
-@pytest.fixture
-def release():
-    """The commit of the last release without steps."""
-    return commit_of(3)
-
-
-def test_no_body_executes_on_a_cluster_without_steps(release, kind):
-    calls = []
-
-    async def handler(task):
-        with suppress(RunEnded):
-            await task.step("x", calls.append)
-
-    programs = Path(os.environ.get("HOLDFAST_RELEASES", DAEMON.parent / "tests/releases"), release)
-    subprocess.run([TOP / "tests/released/build", release, programs], check=True)
-    cluster = Cluster(size=1)
-    cluster.build = programs
-    with cluster:
-        task = run(cluster.client(), as_kind(kind, handler))
-    assert task.error.message == "step 'x' requires feature level 4: upgrade the cluster"
-    assert (task.attempt, task.steps, task.suspended, calls) == (3, None, False, [])
-
-
-def test_a_released_client_keeps_waiting_for_a_suspended_task(cluster, hf, release, tmp_path):
-    archive = tmp_path / "client.zip"
-    subprocess.run(
-        ["git", "-C", TOP, "archive", "-o", archive, f"{release}:clients/python/src"], check=True
-    )
-    code = """
-from holdfast_client import Holdfast
-task = Holdfast().tasks.wait("t", wait_ms=50)
-print(task.status, hasattr(task, "steps"), flush=True)
-print(Holdfast().tasks.wait("t", wait_ms=120_000).result)
-"""
-    suspend(hf)
-    env = environment(hf, cluster.endpoints, archive)
-    with subprocess.Popen([sys.executable, "-c", code], env=env, stdout=subprocess.PIPE) as client:
-        assert client.stdout.readline() == b"queued False\n"
-        with working(hf, ask):
-            hf.tasks.signal("t", "ok", 1)
-            assert client.stdout.readline() == b"[None, 1]\n"
-
-
 @pytest.fixture
 def page(hf):
     names = {"__name__": "page"}
@@ -312,9 +261,13 @@ def test_children_wake_their_parent_once(hf, page, count):
     assert len(hf.tasks.list(user_id="ada").to_list()) == count + 1
 
 
-def test_a_task_alternates_between_the_client_of_0_4_0_and_this_one(cluster, hf, tmp_path):
+def test_a_task_alternates_between_the_released_client_and_this_one(cluster, hf, tmp_path):
+    table = (TOP / "docs/compatibility.md").read_text()
+    commit = re.findall(r"(?m)^\| [\d.]+ \| `(\w{40})` \|", table)[-1]
+    if subprocess.run(["git", "-C", TOP, "cat-file", "-e", commit]).returncode != 0:
+        pytest.skip(f"the Git history does not contain {commit}")
     archive = tmp_path / "client.zip"
-    source = f"{commit_of(4)}:clients/python/src"
+    source = f"{commit}:clients/python/src"
     subprocess.run(["git", "-C", TOP, "archive", "-o", archive, source], check=True)
     command = [sys.executable, "-B", Path(__file__).with_name("step_agent.py"), "async", "rounds"]
     hf.tasks.create("a", id="t")

@@ -105,7 +105,7 @@ export class PageLog {
     }
 
     const target = stored.get(last.id)
-    // A route of the first release, whose entries have no time, needs the whole message.
+    // An initial message has no time because it is not stored yet, so the route needs all of it.
     const isReduced = last.role === 'assistant' || (target?.created_at && isSame(last, target.message))
     const messages = copyOf([...earlier, isReduced ? resultsIn(last, target?.message) : last])
     const first = stored.get(messages.find(({ id }) => stored.has(id))?.id ?? '')

@@ -28,11 +28,16 @@ export function sendingIn(body: unknown): Sending {
   return body as Sending
 }
 
-/** It is in the query, which a route of the first release ignores. That release's transport sends none. */
-export function positionIn(query: URLSearchParams): Position | undefined {
-  if (!query.has('from_seq')) return undefined
+/** Throws for a page whose transport is too old to send `from_seq`. */
+export function fromSeqIn(query: URLSearchParams): number {
+  const from_seq = integerIn(query, 'from_seq')
+  if (from_seq === undefined) throw new Refusal(400, 'this page is out of date: reload it')
+  return from_seq
+}
+
+export function positionIn(query: URLSearchParams): Position {
   return {
-    from_seq: integerIn(query, 'from_seq'),
+    from_seq: fromSeqIn(query),
     seen_seq: integerIn(query, 'seen_seq'),
     target_seq: integerIn(query, 'target_seq'),
     seen_id: query.get('seen_id') ?? undefined,

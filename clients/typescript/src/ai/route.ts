@@ -30,7 +30,7 @@ export class Route extends CommonRoute {
   /** It is not repeated: a second request would stop the answer to the first. */
   async send(sending: Sending, position: Position, seen: Entry[]): Promise<ChatState> {
     const delta = (await this.#post(position, JSON.stringify(sending))) as ChatDelta
-    // A route of the first release returns no entries.
+    // After a restore, the response may not fit what the page has seen.
     return fromDelta(delta, seen, sending.messages) ?? { ...delta, entries: [] }
   }
 

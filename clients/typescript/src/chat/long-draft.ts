@@ -1,5 +1,5 @@
 // When the draft of an answer is full, further drafts continue it. Applications often send a growing value again and
-// again, so these drafts hold each chunk as an edit of a similar one. Earlier releases ignore them.
+// again, so these drafts hold each chunk as an edit of a similar one.
 import { isSending, type Draft } from '../draft.js'
 import type { RunningTask } from '../run.js'
 import { now, sleep } from '../time.js'

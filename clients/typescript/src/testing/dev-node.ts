@@ -22,7 +22,7 @@ function start(onEnd: () => void): Promise<string> {
       reject(
         new Error(
           `could not start "${program} --dev": ${cause}\n` +
-            'Put holdfastd 0.4 or later in PATH or its path in HOLDFASTD, or set HOLDFAST_TEST_ENDPOINTS to a running node.',
+            'Put holdfastd 0.8 or later in PATH or its path in HOLDFASTD, or set HOLDFAST_TEST_ENDPOINTS to a running node.',
         ),
       )
     }

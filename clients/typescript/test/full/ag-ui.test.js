@@ -9,7 +9,7 @@ import { lastValueFrom, toArray } from 'rxjs'
 import { App, BREAK, call, fail, interrupt, never, result, say, textsOf } from '../lib/ag-ui.js'
 import { Cluster, takePort, until } from '../lib/cluster.js'
 import { ODD_NAMES, erase, gate } from '../lib/integrations.js'
-import { RELEASE_0_7, importRelease } from '../lib/releases.js'
+import { importRelease } from '../lib/releases.js'
 
 const cluster = await Cluster.start({ size: 1 })
 const INTERRUPTED = 'The call was interrupted. It may have been executed.'
@@ -443,9 +443,9 @@ for (const [name, events] of Object.entries({ 'a tool result': tool('read'), 'th
   })
 }
 
-test('a growing state and a large result arrive before the end, and a route of 0.7.0 ends with them', async (t) => {
+test('a growing state and a large result arrive before the end, also through the released route', async (t) => {
   const app = await App.start(t, cluster)
-  const released = await importRelease(cluster.directory, RELEASE_0_7, 'ag-ui')
+  const released = await importRelease(cluster.directory, 'ag-ui')
   const oldHf = new released.Holdfast({ endpoints: cluster.endpoints, namespace: app.hf.namespace })
   app.routes.push(await app.listen(released.expressAguiHandler(oldHf, { agent_id: 'assistant', user: () => 'ada' })))
   const [end, line, output] = [gate(), 'some words in a line', 'word '.repeat(60_000)]

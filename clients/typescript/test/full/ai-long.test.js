@@ -10,11 +10,11 @@ import { App } from '../lib/ai-app.js'
 import { Page, say, textOf } from '../lib/ai-chat.js'
 import { Cluster, until } from '../lib/cluster.js'
 import { gate, recordInto } from '../lib/integrations.js'
-import { RELEASE_0_7, importRelease } from '../lib/releases.js'
+import { importRelease } from '../lib/releases.js'
 
 const cluster = await Cluster.start()
 const hf = cluster.client({ onError() {} })
-const released = await importRelease(cluster.directory, RELEASE_0_7)
+const released = await importRelease(cluster.directory)
 const KIB = 1024
 const ONCE = { skip: process.env.AI_SDK && 'it does not depend on the version of the SDK' }
 
@@ -48,7 +48,7 @@ async function draftsOf(app) {
   return [...drafts.values()]
 }
 
-test('a page gets each version of a growing document, also in a late tab, and one of 0.7.0 gets the message', async (t) => {
+test('a page gets each version of a growing document, also in a late tab, and a released one gets the message', async (t) => {
   const code = [...'let a = "é😀"\n'.repeat(2000)].slice(0, 20_000)
   const versions = Array.from({ length: 2000 }, (_, i) => code.slice(0, 10 * (i + 1)).join(''))
   const app = new App(t, hf)

@@ -15,7 +15,7 @@ const cluster = await Cluster.start({ size: 1 })
 const hf = cluster.client({ onError() {} })
 const MIB = 1024 * 1024
 
-const released = await importRelease(cluster.directory, '10d54b33')
+const released = await importRelease(cluster.directory)
 const messageOf = (id, role) => ({ id, role, parts: [{ type: 'text', text: id }] })
 
 /** Waits until the page has these texts, and checks that the log has them too. */
@@ -267,12 +267,28 @@ test('the route limits the body', async (t) => {
   const { route, id } = new App(t, hf)
   const post = async (body) => {
     const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body, duplex: 'half' }
-    return (await route(new Request(`http://127.0.0.1/?chat=${id}`, init))).status
+    return (await route(new Request(`http://127.0.0.1/?chat=${id}&from_seq=0`, init))).status
   }
   const body = JSON.stringify({ trigger: 'submit-message', messages: [messageOf('A', 'user')] })
   assert.equal(await post(new ReadableStream({ pull: (controller) => controller.enqueue(new Uint8Array(MIB)) })), 413)
   assert.equal(await post(body.padEnd(16 * MIB + 1)), 413)
   assert.equal(await post(body.padEnd(16 * MIB)), 200)
+})
+
+test('a page that sends no from_seq is told to reload, and changes nothing', async (t) => {
+  const app = new App(t, hf)
+  const page = await app.open(['A'])
+  const body = JSON.stringify({ trigger: 'submit-message', messages: [...page.messages, messageOf('B', 'user')] })
+  for (const [query, init] of [
+    ['', { method: 'GET' }],
+    ['', { method: 'POST', headers: { 'content-type': 'application/json' }, body }],
+    ['&chat_action=clear', { method: 'DELETE' }],
+  ]) {
+    const response = await app.route(new Request(`http://127.0.0.1/?chat=${app.id}${query}`, init))
+    assert.equal(response.status, 400, init.method)
+    assert.match(await response.text(), /this page is out of date: reload it/)
+  }
+  assert.deepEqual((await page.log(hf)).map(textOf), ['A', 'A!'])
 })
 
 test('a chat can start with more messages than one append takes', async (t) => {

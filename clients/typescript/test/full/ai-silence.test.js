@@ -40,7 +40,7 @@ function start(t, { hasClient, ...answers }) {
 
 const blocks = Array(6).fill([30_000, ':\n\n']).flat()
 for (const [name, follow, times] of [
-  ['an older route', () => responseOf(), [0, 35_000, 70_000, 105_000, 140_000]],
+  ['a proxy that passes on only the headers', () => responseOf(), [0, 35_000, 70_000, 105_000, 140_000]],
   ['a route that never responds', never, [0, 35_000, 70_000, 105_000, 140_000]],
   ['a proxy that buffers', () => responseOf(HEARTBEAT, ...blocks), [0, 3000, 9000, 21_000, 45_000]],
   [

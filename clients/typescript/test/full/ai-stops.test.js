@@ -12,11 +12,11 @@ import { toolOf } from '../lib/ai-model.js'
 import { Cluster, until } from '../lib/cluster.js'
 import { gate } from '../lib/integrations.js'
 import { SERVICES, startService } from '../lib/reasoning-services.js'
-import { RELEASE_0_7, importRelease } from '../lib/releases.js'
+import { importRelease } from '../lib/releases.js'
 
 const cluster = await Cluster.start({ size: 1 })
 const hf = cluster.client({ onError() {} })
-const released = await importRelease(cluster.directory, RELEASE_0_7)
+const released = await importRelease(cluster.directory)
 const releasedHf = new released.Holdfast({ endpoints: cluster.endpoints, onError() {} })
 
 /** A chat whose next answer can be interrupted after any chunk. A response counts as ended once its step has. */
@@ -27,15 +27,12 @@ class ReasoningApp extends App {
 
   static async start(t, name, version = current) {
     const app = Object.assign(new ReasoningApp(t, hf), { service: await startService(t, name) })
-    if (version !== current) await app.switchTo(version)
+    if (version === released) {
+      await app.worker.close()
+      const handler = released.answerWith((context) => app.generate(context))
+      app.worker = releasedHf.worker(app.id, handler, { grace_ms: 0 })
+    }
     return app
-  }
-
-  async switchTo(version) {
-    await this.worker.close()
-    this.isReleased = version !== current
-    const handler = version.answerWith((context) => this.generate(context))
-    this.worker = (version === current ? hf : releasedHf).worker(this.id, handler, { grace_ms: 0 })
   }
 
   async *generate({ messages, signal, onError }) {
@@ -55,9 +52,7 @@ class ReasoningApp extends App {
     let count = 0
     let hasFailed = false
     for await (const chunk of chunks) {
-      // For a chat of 0.7.0, the worker assumes that a response with a complete tool call has ended.
-      const hasCall = this.isReleased && chunk.type === 'tool-input-available' && !chunk.providerExecuted
-      if (hasCall || (chunk.type === 'finish-step' && !hasFailed)) store(requests.length)
+      if (chunk.type === 'finish-step' && !hasFailed) store(requests.length)
       yield chunk
       const errors = await this.afterChunk(++count, chunk)
       hasFailed ||= errors.length > 0
@@ -87,10 +82,10 @@ async function assertAnswers(page, message = { text: 'next' }) {
 }
 
 /** Calls `check` in a subtest for each chunk of an answer, and returns their number. */
-async function forEachStop(t, name, version, check) {
+async function forEachStop(t, name, check) {
   for (let number = 1, isOver = false; ; number++) {
     await t.test(`after chunk ${number}`, async (t) => {
-      const app = await ReasoningApp.start(t, name, version)
+      const app = await ReasoningApp.start(t, name)
       const page = await app.stopAfter(number)
       if (page === undefined) isOver = true
       else await check(app, page)
@@ -101,7 +96,7 @@ async function forEachStop(t, name, version, check) {
 
 function testService(name) {
   test(`${name}: after a stop at each chunk, the next message is answered with the partial text`, async (t) => {
-    const stops = await forEachStop(t, name, current, async (app, page) => {
+    const stops = await forEachStop(t, name, async (app, page) => {
       const kept = structuredClone(page.messages)
       await assertAnswers(page)
       await assertAnswers(page)
@@ -114,22 +109,10 @@ function testService(name) {
   })
 
   test(`${name}: after a stop at each chunk, the answer can be continued`, async (t) => {
-    await forEachStop(t, name, current, async (_, page) => {
+    await forEachStop(t, name, async (_, page) => {
       await assertAnswers(page, null)
       await assertAnswers(page)
     })
-  })
-
-  test(`${name}: each chat that 0.7.0 has stopped works again`, async (t) => {
-    let broken = 0
-    await forEachStop(t, name, released, async (app, page) => {
-      await page.sendMessage({ text: 'next' })
-      if (page.error) broken++
-      await app.switchTo(current)
-      await assertAnswers(page)
-    })
-    t.diagnostic(`0.7.0 has broken ${broken} chats`)
-    if (name !== 'google') assert.ok(broken > 0)
   })
 
   test(`${name}: a response that fails after its tool call is continued`, async (t) => {
@@ -144,7 +127,7 @@ function testService(name) {
     await assertAnswers(await (await ReasoningApp.start(t, name)).open(['think']))
   })
 
-  test(`${name}: without a stop, the provider gets the same requests as from 0.7.0`, async (t) => {
+  test(`${name}: without a stop, the provider gets the same requests as from the released worker`, async (t) => {
     const requests = []
     for (const version of [current, released]) {
       const app = await ReasoningApp.start(t, name, version)

@@ -316,7 +316,7 @@ test('the route refuses other users and bad input, and takes no words for the as
   page.sendMessage({ text: 'Secret' })
   await page.shows('Half')
   const statusOf = async (method, query, { user = 'ann', type = 'application/json', body } = {}) => {
-    const url = `${server.api}?${new URLSearchParams({ chat: page.id, ...query })}`
+    const url = `${server.api}?${new URLSearchParams({ chat: page.id, from_seq: 0, ...query })}`
     const response = await fetch(url, { method, headers: { user, 'content-type': type }, body })
     await response.text()
     return response.status

@@ -1,4 +1,4 @@
-// Workers with many tasks, on real nodes. tests/released/test_helpers also runs this file with released nodes.
+// Workers with many tasks, on real nodes. tests/released/test_helpers also runs this file with nodes of the previous release.
 import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { test } from 'node:test'

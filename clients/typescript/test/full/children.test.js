@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 
-import { Fail, StepFailed } from 'holdfast-client'
+import { Fail } from 'holdfast-client'
 
 import { Cluster, until } from '../lib/cluster.js'
 import { emptyClient, erase } from '../lib/integrations.js'
@@ -98,17 +98,6 @@ test('an erasure leaves neither children nor the copies of their results', async
   assert.equal((await finish(t, hf, parentOf(300, 'private'), { user_id: 'ada' })).result, 300)
   await erase(hf, 'ada')
   assert.deepEqual(await hf.tasks.list().toArray(), [])
-})
-
-test('at feature level 4, children are refused before anything is created, and retries per step work', async (t) => {
-  const hf = (await Cluster.start({ size: 1, flags: ['--feature-level', '4'] })).client()
-  const { error, attempt, steps } = await finish(t, hf, parentOf(1, 'nobody'))
-  assert.match(error.message, /feature level 5: upgrade/)
-  assert.deepEqual([attempt, steps], [3, 0])
-  let executions = 0
-  const work = () => Promise.reject(new Error(`failure ${++executions}`))
-  const handler = (task) => task.step('a', work, { max_attempts: 5 }).catch((e) => e instanceof StepFailed && e.message)
-  assert.equal((await finish(t, hf, handler)).result, 'failure 5')
 })
 
 test("the guide's recipe repairs a family, and repeats only the failed parts", async (t) => {

@@ -29,8 +29,9 @@ for (const [integration, packages] of Object.entries(PACKAGES)) {
     const project = new Project()
     await project.run(`npm install --ignore-scripts --no-audit --no-fund ${packages.join(' ')}`)
     symlinkSync(join(project.application, 'node_modules'), join(project.source, 'node_modules'))
-    // The tests of earlier releases need the history and esbuild.
-    for (const name of ['tools', '.git', 'node_modules']) symlinkSync(join(TOP, name), join(project.source, '../..', name))
+    // The tests with the previous release need its commit, the history and esbuild.
+    for (const name of ['tools', 'docs', '.git', 'node_modules'])
+      symlinkSync(join(TOP, name), join(project.source, '../..', name))
     cpSync(join(PACKAGE, 'dist'), join(project.source, 'dist'), { recursive: true })
 
     for (const name of integration === 'langgraph' ? [integration, 'langgraph-store'] : [integration]) {

@@ -1,22 +1,18 @@
-// Steps and waits through kills, restores and imports, at their limits, and beside the last release without them.
+// Steps and waits through kills, restores and imports, at their limits, and beside the previous release.
 import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { pathToFileURL } from 'node:url'
-import { promisify } from 'node:util'
 
 import { Fail, HandlerStuck, NotFound } from 'holdfast-client'
 
 import { Cluster } from '../lib/cluster.js'
 import { emptyClient, erase, gate } from '../lib/integrations.js'
 import { runPage } from '../lib/page.js'
-import { TOP } from '../lib/project.js'
+import { importRelease } from '../lib/releases.js'
 import { DAY, copiers, finish, finishWithKills, recordsOf, start, suspended } from '../lib/steps.js'
 
-const run = promisify(execFile)
 const BUILD = dirname(process.env.HOLDFASTD ?? '.')
 const cluster = await Cluster.start()
 const hf = cluster.client()
@@ -176,56 +172,8 @@ for (const [name, copy] of Object.entries(copiers)) {
   })
 }
 
-async function assertNeedsUpgrade(t, options) {
-  const hf = (await Cluster.start({ size: 1, ...options })).client()
-  let executions = 0
-  const task = await finish(t, hf, (task) => task.step('a', () => ++executions).catch(() => 'swallowed'))
-  assert.deepEqual([task.status, task.attempt, executions], ['failed', 3, 0])
-  assert.match(task.error.message, /feature level 4: upgrade/)
-  assert.equal((await finish(t, hf, () => 'plain')).result, 'plain')
-}
-
-test('at feature level 3, no step executes', (t) => assertNeedsUpgrade(t, { flags: ['--feature-level', '3'] }))
-
-const releaseOf = (format) =>
-  new RegExp(`^\\| ${format} \\| .(\\w{40})`, 'm').exec(readFileSync(join(TOP, 'docs/compatibility.md'), 'utf8'))[1]
-const release = releaseOf(3)
-const skip = await run('git', ['-C', TOP, 'cat-file', '-e', release]).then(
-  () => false,
-  () => `the Git history does not contain ${release}`,
-)
-
-/** The exports of that release's client. */
-async function importClient(commit) {
-  const cwd = join(cluster.directory, commit)
-  mkdirSync(cwd)
-  await run('git', ['-C', TOP, 'archive', '-o', join(cwd, 'client.tar'), `${commit}:clients/typescript`])
-  await run('tar', ['-xf', 'client.tar'], { cwd })
-  const flags = ['--bundle', '--platform=node', '--format=esm', '--outfile=client.js']
-  await run(join(TOP, 'node_modules/.bin/esbuild'), ['src/node.ts', ...flags], { cwd })
-  return import(pathToFileURL(join(cwd, 'client.js')))
-}
-
-test('on a released node, no step executes', { skip }, async (t) => {
-  const programs = join(process.env.HOLDFAST_RELEASES ?? join(BUILD, 'tests/releases'), release)
-  await run(join(TOP, 'tests/released/build'), [release, programs], { maxBuffer: Infinity })
-  await assertNeedsUpgrade(t, { daemon: join(programs, 'holdfastd') })
-})
-
-test('a released client keeps waiting for a suspended task', { skip }, async (t) => {
-  const { Holdfast } = await importClient(release)
-  const released = new Holdfast({ endpoints: cluster.endpoints })
-
-  const id = await start(t, hf, approval)
-  const waiting = released.tasks.wait(id)
-  await suspended(hf, id, 'go')
-  assert.equal((await released.tasks.wait(id, { wait_ms: 100 })).status, 'queued')
-  await hf.tasks.signal(id, 'go')
-  assert.equal((await waiting).status, 'succeeded')
-})
-
-test('a task alternates between the client of 0.4.0 and this one, and repeats no stored step', { skip }, async () => {
-  const { Holdfast } = await importClient(releaseOf(4))
+test('a task alternates between the released client and this one, and repeats no stored step', async () => {
+  const { Holdfast } = await importRelease(cluster.directory)
   const clients = [new Holdfast({ endpoints: cluster.endpoints }), hf]
   const executed = []
   async function handler(task) {

@@ -94,16 +94,6 @@ test('rule 33: closing completes the tasks of a poll that it cancels', async (t)
   assert.deepEqual([closing.isOver, fake.errors], [true, []])
 })
 
-test('rule 20: an older node limits polls to 32 tasks for a minute, silently', async (t) => {
-  const { fake, poll } = await start(t, { concurrency: 33, ttl_ms: 300_000 })
-  await fake.answer(POLL, problem(400, 'invalid-field', { field: '/take' }))
-  for (const take of [32, 32, 33]) {
-    await fake.tick(30_000)
-    assert.equal((await poll()).take, take)
-  }
-  assert.deepEqual(fake.errors, [])
-})
-
 const putMany = (tx, prefix, count) => rows(count, prefix).forEach(({ id }) => tx.items.put(id, 1))
 // With this value, the paths and bodies of two tasks have 256 KiB.
 const HALF = 'x'.repeat(128 * 1024 - 'items/0""tasks/t0/complete{"epoch":7}'.length)

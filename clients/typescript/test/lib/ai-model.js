@@ -55,7 +55,7 @@ export function generatorOf(reply) {
   return { ...modelOf(), doGenerate }
 }
 
-/** The worker's code as the first release documented it, without the SDK's own retries and logging. */
+/** A worker's code, without the SDK's own retries and logging. */
 export async function answer({ messages, signal }, reply, tools, options) {
   return streamText({
     model: modelOf(reply),

@@ -1,14 +1,14 @@
-// The integrations of earlier releases, from the repository's history.
+// The client of the previous release, from the repository's history.
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, symlinkSync } from 'node:fs'
+import { mkdtempSync, readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { PACKAGE, TOP } from './project.js'
 
-export const RELEASE_0_7 = 'd20df85c'
-
-/** Builds the entry point of this commit below `parent`, and imports it. */
-export async function importRelease(parent, commit, entry = 'ai') {
+/** Builds the client and one of its integrations below `parent`, and imports them. */
+export async function importRelease(parent, entry = 'ai') {
+  const table = readFileSync(join(TOP, 'docs/compatibility.md'), 'utf8')
+  const [, commit] = [...table.matchAll(/^\| [\d.]+ \| `(\w{40})` \|/gm)].at(-1)
   // The feature tests load this file too, but do not install esbuild.
   const { build } = await import('esbuild')
   const directory = mkdtempSync(join(parent, 'release-'))

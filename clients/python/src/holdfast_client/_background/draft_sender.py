@@ -22,7 +22,7 @@ from .._attempts import RETRIED
 from .._cluster import Cluster
 from .._errors import HoldfastError, OutcomeUnknown, Unavailable, logger
 from .._operation import Operation, Options
-from .._time import UPGRADE_CHECK_MS, Backoff, now, seconds_until
+from .._time import BATCHING_PAUSE_MS, Backoff, now, seconds_until
 from . import thread
 from .draft_buffer import DraftBuffer, Update
 
@@ -238,8 +238,8 @@ class DraftSender:
 
     def _send_separately(self, updates: list[Update], *, is_route_served: bool) -> None:
         """Resends each draft of a failed batch in its own request, to get its own result."""
-        if not is_route_served:  # An older node or a proxy rejects batches, so pause batching.
-            self._batches_from = now() + UPGRADE_CHECK_MS
+        if not is_route_served:  # A proxy rejects batches, so pause batching.
+            self._batches_from = now() + BATCHING_PAUSE_MS
         for update in reversed(updates):
             update.draft.goes_alone = True
             self._queue_of(update.draft).appendleft(update.draft)

@@ -6,8 +6,7 @@ from .. import _checks as check
 from .._rows import TaskRow
 from .endings import Fail
 
-# The same defaults as for a task.
-BACKOFF_MS = 1000
+# The same default as for a task.
 LONGEST_BACKOFF_MS = 3_600_000
 
 OPTIONS: check.Shape = {
@@ -36,7 +35,7 @@ class Retries:
     def delay_after(self, count: int, error: BaseException, task: TaskRow) -> float:
         """Returns the backoff in ms after the step has failed `count` times."""
         own_ms = error.choices["delay_ms"] if isinstance(error, Fail) else None
-        first_ms = _first_given(self.backoff_ms, task.backoff_ms, BACKOFF_MS)
+        first_ms = _first_given(self.backoff_ms, task.backoff_ms)
         default_ms = max(task.max_backoff_ms or LONGEST_BACKOFF_MS, first_ms)
         longest_ms = _first_given(self.max_backoff_ms, default_ms)
         return _first_given(own_ms, min(first_ms * 2 ** (count - 1), longest_ms))

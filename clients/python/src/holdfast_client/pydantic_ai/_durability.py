@@ -115,9 +115,8 @@ class _Backend(engine.JournalCallableOperationBackend[Policy]):
         if isinstance(operation_id, engine.ModelRequestId):
             kind, label = "model", ""
         elif isinstance(operation_id, engine.ToolsetCallToolId):
-            # Calls from _InSteps use the kind `call` instead of `tool`. A worker of release 0.5.0
-            # does not replay these calls, and would fail the task on a `tool` record that it has
-            # not replayed.
+            # Calls from _InSteps use the kind `call` instead of `tool`. The kind is part of the
+            # names of stored steps, so it cannot change.
             kind, label = "call" if operation_id.toolset_id == LATE_TOOLSET else "tool", ""
         contexts = [each for each in cache_key if isinstance(each, ai.RunContext)]
         journal, steps = scope.journal(self._owner.name), steps_of(scope.task._run)

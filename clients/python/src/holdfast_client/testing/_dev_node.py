@@ -11,7 +11,7 @@ from .._settings import variable
 def _failure(program: str, cause: object) -> RuntimeError:
     return RuntimeError(
         f'could not start "{program} --dev": {cause}\n'
-        "Put holdfastd 0.4 or later in PATH or its path in HOLDFASTD, "
+        "Put holdfastd 0.8 or later in PATH or its path in HOLDFASTD, "
         "or set HOLDFAST_TEST_ENDPOINTS to a running node."
     )
 
