@@ -159,7 +159,7 @@ async function continueEachStop(name) {
 
 const [answered, approval, half, stopped] = await Promise.all(['answered', 'approval', 'half', 'stopped'].map(open))
 // These chats are most of a fixture, so releases 4 to 6 omit them.
-const services = release === 3 || release >= 7 ? SERVICES : []
+const services = (release === 3 || release >= 7) && !process.env.SKIP_REASONING_CHATS ? SERVICES : []
 if (phase === 'begin') {
   for (const text of ['A', 'B']) await answered.sendMessage({ text })
   await approval.sendMessage({ text: 'pay' })
