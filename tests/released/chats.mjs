@@ -149,7 +149,7 @@ async function continueEachStop(name) {
     for (const response of stored) chat.store(response)
     const page = await open(chat.name)
     page.clearError()
-    // Release 3 did not mark a stopped answer, so the worker cannot correct it. docs/ai-reasoning.md gives this remedy.
+    // Release 3 did not mark a stopped answer, so the worker cannot correct it. The manual says to regenerate it.
     if (release === 3 && is_rejected) await page.regenerate({ messageId: page.messages[1].id })
     await page.sendMessage({ text: 'again' })
     assert.equal(page.error?.message, undefined, `${chat.name}: ${page.error?.message}`)
