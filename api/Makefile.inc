@@ -14,6 +14,7 @@ libapi_a_SOURCES = \
 	api/access/key_wait.c api/access/key_wait.h \
 	api/access/own_key.c api/access/own_key.h \
 	api/access/proxies.c api/access/proxies.h \
+	api/access/recheck.c api/access/recheck.h \
 	api/access/scope.c api/access/scope.h \
 	api/activity/activity.c api/activity/activity.h \
 	api/activity/activity_reads.c \
@@ -249,6 +250,7 @@ unit_tests += \
 	tests/unit/api/access/test_own_key \
 	tests/unit/api/access/test_own_sessions \
 	tests/unit/api/access/test_proxies_setting \
+	tests/unit/api/access/test_recheck \
 	tests/unit/api/access/test_scope \
 	tests/unit/api/access/test_token_causes \
 	tests/unit/api/activity/test_audit \
@@ -344,6 +346,7 @@ tests_unit_api_access_test_host_SOURCES = tests/unit/api/access/test_host.c $(FA
 tests_unit_api_access_test_own_key_SOURCES = tests/unit/api/access/test_own_key.c $(FAKE_NODE)
 tests_unit_api_access_test_own_key_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=own_key_set
 tests_unit_api_access_test_own_sessions_SOURCES = tests/unit/api/access/test_own_sessions.c $(FAKE_NODE)
+tests_unit_api_access_test_recheck_SOURCES = tests/unit/api/access/test_recheck.c $(FAKE_NODE)
 tests_unit_api_access_test_scope_SOURCES = tests/unit/api/access/test_scope.c $(FAKE_NODE)
 tests_unit_api_activity_test_audit_SOURCES = tests/unit/api/activity/test_audit.c $(FAKE_NODE)
 tests_unit_api_admin_test_archives_api_SOURCES = tests/unit/api/admin/test_archives_api.c $(FAKE_NODE)

@@ -1,13 +1,15 @@
 /* Authorization: decides whether the caller (caller.h) may make a request.
  *
- * Each route specifies the right that it needs (storage/schema/rights.h). Checks use this node's
- * current state, so a partitioned node keeps using the tokens and rights that it last knew. */
+ * Each route specifies the right that it needs (storage/schema/rights.h). The first check uses this
+ * node's state. recheck.h checks again if that state was behind. */
 #ifndef HOLDFAST_API_ACCESS_H
 #define HOLDFAST_API_ACCESS_H
 
 #include "api/http/request.h"
 #include "storage/nouns/token.h"
 #include "storage/schema/rights.h"
+
+#define ACCESS_UNREADABLE "could not read the permissions for this request; see this node's log"
 
 /* Check that the caller has the right @needed in the request's namespace, and that the request
  * passes host_allow() and foreign_pages_allow(). Sets request->caller. On failure, responds with an
@@ -17,6 +19,7 @@ MUST_USE bool access_allow(struct request *request, enum right needed);
 /* The credentials that authorized a streaming response, kept to recheck them while it is open. */
 struct access_grant {
     enum request_link link;
+    bool is_local;
     enum right right;
     /* For a caller with partial rights, the revision of its token or issuer; otherwise 0. Any
      * change to such a token ends the grant. */
@@ -37,7 +40,8 @@ void access_grant(const struct request *request, struct access_grant *grant);
 MUST_USE bool access_lasts(struct api_thread *thread, const struct access_grant *grant);
 /* Call @handler if the request is authorized, or else respond with an error. A token may have
  * just been created on another node, so before rejecting one, wait as a read would (key_wait.h)
- * and check again. With consistency=stale, or if the wait fails, the local state decides. */
+ * and check again. With consistency=stale, the local state decides. If the wait fails, the
+ * response is 503, because the token may be valid. */
 void access_call(struct request *request, struct route_handler handler);
 
 /* GET /v1/whoami. */

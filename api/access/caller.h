@@ -15,6 +15,7 @@ struct caller {
     struct slice name; /* Token or issuer name, "(socket)" or "(node)"; empty if anonymous. */
     struct slice user; /* The user id; empty if the caller is not a user or the JWT has no id. */
     bool is_user;
+    bool is_irrevocable; /* The socket or another node: the state does not hold its rights. */
     struct slice rights;
     uint64_t revision;              /* The revision of the token's or issuer's entry. */
     uint64_t expires_at_ms;         /* When the user's JWT expires; 0 for other callers. */
@@ -32,9 +33,15 @@ struct caller {
 MUST_USE enum status caller_find(const struct request *request, struct view *view,
                                  struct caller *caller, struct error *error);
 
-/* Look up the rights of requests without a token. */
+/* Look up the token that has a secret with @hash. Returns STATUS_NOT_FOUND if there is none, or if
+ * it has expired by cluster time or by the clocks of the majority. */
+MUST_USE enum status caller_find_token(struct api_thread *thread, struct view *view,
+                                       const uint8_t hash[TOKEN_HASH_BYTES], struct caller *caller);
+
+/* Look up the rights of a request without a token. Until an operator creates the token "anonymous",
+ * it has all rights if it @is_local or the node trusts its network, and otherwise none. */
 MUST_USE enum status caller_find_anonymous(struct api_thread *thread, struct view *view,
-                                           struct caller *caller);
+                                           bool is_local, struct caller *caller);
 
 /* Get the request's bearer token. Returns false unless it is a Holdfast token ("holdfast_..."). */
 bool caller_token(const struct request *request, struct slice *token);

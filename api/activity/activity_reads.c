@@ -2,6 +2,7 @@
  * them as JSON. A member whose report is absent or invalid is listed as missing. */
 #include <stdlib.h>
 
+#include "api/access/recheck.h"
 #include "api/activity/activity.h"
 #include "api/activity/handlers.h"
 #include "api/http/problem.h"
@@ -231,7 +232,7 @@ void rates_get(struct request *request)
     input_close(&input);
 }
 
-void requests_list(struct request *request)
+static void list_requests(struct request *request)
 {
     static const char *const names[] = {"kind", NULL};
     struct slice kind = slice_of_string("");
@@ -247,4 +248,10 @@ void requests_list(struct request *request)
     } else {
         request_fail_field(request, PROBLEM_INVALID_FIELD, "kind", "kind must be slow or audit");
     }
+}
+
+/* An operator needs these lists most when there is no leader, so a failed wait does not refuse. */
+void requests_list(struct request *request)
+{
+    recheck_wait(request, list_requests, list_requests);
 }

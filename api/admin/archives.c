@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/access/recheck.h"
 #include "api/admin/download.h"
 #include "api/admin/handlers.h"
 #include "api/http/problem.h"
@@ -338,14 +339,11 @@ static struct contents_source source_of(const struct place *place, const struct 
     return source;
 }
 
-void archive_get_content(struct request *request)
+static void send_content(struct request *request)
 {
     struct contents_source source = {.repository = 0};
     struct search search;
 
-    if (!request_allows_parameters(request, no_parameters) || !has_archive(request)) {
-        return;
-    }
     if (find_full(request, &search)) {
         source = source_of(&search.place, &search.full);
         source.is_for_relay = is_forwarded(request);
@@ -358,6 +356,25 @@ void archive_get_content(struct request *request)
         }
     }
     download_backup(request, &source, false);
+}
+
+/* Without a leader, a node sends no newer data than a stale read could return. */
+static void send_content_if_executed(struct request *request)
+{
+    struct search search;
+
+    if (find_full(request, &search) && search.full.index <= request->check.applied_index) {
+        send_content(request);
+    } else {
+        recheck_fail_unconfirmed(request);
+    }
+}
+
+void archive_get_content(struct request *request)
+{
+    if (request_allows_parameters(request, no_parameters) && has_archive(request)) {
+        recheck_wait(request, send_content, send_content_if_executed);
+    }
 }
 
 /* --- A recent full backup, in place of a snapshot --- */
@@ -407,16 +424,12 @@ bool archives_answer_recent(struct request *request, const struct view *view, ui
 }
 
 /* Answers at once: a full may take minutes. Each repository's "completed" reaches its "request". */
-void archives_post(struct request *request)
+static void ask_for_backups(struct request *request)
 {
     const struct archive *archive = node_archive(request->thread->node);
     struct response response = {.status = 202};
     struct buffer *text = &response.body;
 
-    if (!request_allows_parameters(request, no_parameters) || !conditions_are_absent(request) ||
-        !has_archive(request)) {
-        return;
-    }
     append_text(text, "{\"node\":", request->thread->name);
     buffer_append_string(text, ",\"repositories\":[");
     for (size_t i = 0; i < archive_count(archive); i++) {
@@ -426,4 +439,13 @@ void archives_post(struct request *request)
     }
     buffer_append_string(text, "]}");
     request_respond(request, &response);
+}
+
+void archives_post(struct request *request)
+{
+    if (request_allows_parameters(request, no_parameters) && conditions_are_absent(request) &&
+        has_archive(request)) {
+        /* Without a leader, a backup is needed most. */
+        recheck_wait(request, ask_for_backups, ask_for_backups);
+    }
 }

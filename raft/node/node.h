@@ -34,6 +34,7 @@ struct node_options {
     bool never_holds_time;       /* As in agreement.h. */
     bool would_form_alone;       /* With an empty disk, these settings form a cluster at once. */
     bool is_api_exposed;         /* Other machines can reach the API. */
+    bool trusts_network;         /* They have all rights while the token "anonymous" is missing. */
     const char *initial_cluster; /* "n1=host:port,..." or NULL once the cluster exists. */
     bool joins;                  /* An empty node waits to be taken into a cluster, if the list does
                                     not name it, or the others formed theirs without it. */

@@ -80,6 +80,17 @@ enum status view_issuers_summary(struct view *view, struct issuers_row *row)
     return read_summary(view->txn, row);
 }
 
+enum status issuers_revision(struct txn *txn, uint64_t *revision)
+{
+    struct issuers_row row;
+    const enum status status = read_summary(txn, &row);
+
+    if (status == STATUS_OK) {
+        *revision = row.revision;
+    }
+    return status;
+}
+
 struct issuer_walk {
     issuer_row_cb cb;
     void *data;

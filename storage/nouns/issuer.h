@@ -56,5 +56,7 @@ MUST_USE enum status issuers_row_decode(struct slice bytes, struct issuers_row *
 /* Read the summary record, which is cheap enough for every request. Cached issuers are still valid
  * as long as its revision is unchanged. */
 MUST_USE enum status view_issuers_summary(struct view *view, struct issuers_row *row);
+/* Read only that record's revision. */
+MUST_USE enum status issuers_revision(struct txn *txn, uint64_t *revision);
 
 #endif

@@ -25,12 +25,12 @@ struct asking {
     unsigned next; /* Who may restart. */
 };
 
+/* Ask through the node's socket, as deploy/restart-in-turn does. */
 static void ask(struct asking *asking, unsigned node)
 {
     const struct cluster_node *asked = &asking->load->cluster.nodes[node];
     const char *program = getenv("HOLDFAST_CLI");
     char log[CLUSTER_MAX_PATH + 32];
-    char url[64];
     const char *const arguments[] = {program == NULL ? "./holdfast" : program,
                                      "drain",
                                      asked->name,
@@ -38,10 +38,9 @@ static void ask(struct asking *asking, unsigned node)
                                      "-t",
                                      "1h",
                                      "-e",
-                                     url,
+                                     asked->data_directory,
                                      NULL};
 
-    (void)snprintf(url, sizeof url, "http://127.0.0.1:%u", asked->api_port);
     (void)snprintf(log, sizeof log, "%s/%s.drain", asking->load->cluster.directory, asked->name);
     assert_true(process_start(&asking->commands[node], arguments, NULL, log));
 }

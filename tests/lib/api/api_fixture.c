@@ -34,6 +34,7 @@ int api_setup(void **state)
     f->thread.node = f->node;
     f->thread.store = f->node->state->store;
     f->thread.name = "n1";
+    f->thread.trusts_network = true;
     f->thread.version = "1.0.0";
     f->thread.read_wait_ms = PATIENCE_MS;
     f->thread.write_wait_ms = PATIENCE_MS;

@@ -267,9 +267,9 @@ static void transaction_with_an_idempotency_key(void **state)
     };
 
     (void)state;
-    check_command(
-        "transaction",
-        &(struct command){TEXT("ns"), TEXT("key"), {1, 2}, true, 2, operations, false, 0, {0}});
+    check_command("transaction",
+                  &(struct command){
+                      TEXT("ns"), TEXT("key"), {1, 2}, true, 2, operations, false, 0, {0}, {0}});
     check_command(
         "transaction-key-time",
         &(struct command){TEXT("ns"),
@@ -280,12 +280,23 @@ static void transaction_with_an_idempotency_key(void **state)
                           operations,
                           true,
                           0x018bcfe56800,
+                          {0},
                           {0}});
     check_command("transaction-caller", &(struct command){.ns = TEXT("ns"),
                                                           .is_transaction = true,
                                                           .n_operations = 2,
                                                           .operations = operations,
                                                           .caller = TEXT("web")});
+    check_command("credential-token",
+                  &(struct command){.ns = TEXT("ns"),
+                                    .n_operations = 1,
+                                    .operations = operations,
+                                    .credential = {CREDENTIAL_TOKEN, TEXT("web"), 300}});
+    check_command("credential-issuers",
+                  &(struct command){.ns = TEXT("ns"),
+                                    .n_operations = 1,
+                                    .operations = operations,
+                                    .credential = {.kind = CREDENTIAL_ISSUERS, .revision = 5}});
 }
 
 /* --- Entries --- */

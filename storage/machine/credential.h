@@ -1,0 +1,17 @@
+/* Tells whether the token or the issuers that authorized a request have changed since.
+ *
+ * A node checks a request's rights in its own state, which may be behind. So the request remembers
+ * the revision that it was checked against (struct credential), and that revision is compared in
+ * the state that executes or serves it. Callable from any thread. */
+#ifndef HOLDFAST_STORAGE_CREDENTIAL_H
+#define HOLDFAST_STORAGE_CREDENTIAL_H
+
+#include "storage/kv/store.h"
+#include "storage/schema/command.h"
+
+/* Read the current revision of the entry that @credential names. A token that is missing, or has
+ * expired by @now_ms, has the revision 0. Errors are those of the store, never STATUS_NOT_FOUND. */
+MUST_USE enum status credential_revision(struct txn *txn, const struct credential *credential,
+                                         uint64_t now_ms, uint64_t *revision);
+
+#endif
