@@ -12,7 +12,8 @@
  * gone.
  *
  * HOLDFAST_TEST_FAIL names a file that says, with a suffix, which disk gives EIO while it exists:
- * ".log" (libraft's writes), ".write" (LMDB's writes to data.mdb) or ".flush" (its flushes). */
+ * ".log" (libraft's writes), ".write" (LMDB's writes to data.mdb) or ".flush" (its flushes). With
+ * the suffix ".slow", every flush takes SLOW_FLUSH_US longer. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -29,6 +30,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#define SLOW_FLUSH_US 150000
 #define MAX_HELD 4096
 
 typedef long (*syscall_cb)(long number, ...);
@@ -209,11 +211,19 @@ ssize_t writev(int fd, const struct iovec *pieces, int count)
     return fails(fd, ".write") ? -1 : next(fd, pieces, count);
 }
 
+static void delay_flush(void)
+{
+    if (is_failing(".slow")) {
+        (void)usleep(SLOW_FLUSH_US);
+    }
+}
+
 int fsync(int fd)
 {
     int (*next)(int);
 
     *(void **)&next = real("fsync");
+    delay_flush();
     return fails(fd, ".flush") ? -1 : next(fd);
 }
 
@@ -222,6 +232,7 @@ int fdatasync(int fd)
     int (*next)(int);
 
     *(void **)&next = real("fdatasync");
+    delay_flush();
     return fails(fd, ".flush") ? -1 : next(fd);
 }
 
