@@ -270,7 +270,7 @@ enum status execute_member_remove(struct execution *execution, const struct oper
     return status == STATUS_OK && was_there ? txn_delete(execution->txn, key_slice(&key)) : status;
 }
 
-/* Part of the command that replaces a member whose state was damaged. */
+/* Follows the repair of a member's state, or the removal of a member that may have been damaged. */
 enum status execute_member_damaged(struct execution *execution, const struct operation *operation,
                                    struct operation_result *result)
 {

@@ -187,9 +187,8 @@ static void write_upsert(const struct mirror_layout *layout, struct buffer *sql)
     }
 }
 
-/* Write an upsert for tasks that adds the column "parent" only with the first child task. Versions
- * with feature level 4 cannot write to a table with that column, and a child task proves that all
- * nodes were upgraded. */
+/* Write an upsert for tasks. A table from 0.8.0 or earlier may lack the column "parent". Only the
+ * table's owner may add it, so that waits for the first child task. */
 static void write_task_upsert(const struct mirror_layout *without_parent, struct buffer *sql)
 {
     buffer_append_string(sql,
@@ -205,16 +204,16 @@ static void write_task_upsert(const struct mirror_layout *without_parent, struct
 static void write_statements(void)
 {
     for (size_t i = 0; i < MIRROR_LAYOUTS; i++) {
-        struct mirror_layout created = mirror_layouts[i];
-
         if (i == MIRROR_NEW_TASKS) {
-            created.n_columns--;
-            write_task_upsert(&created, &upserts[i]);
+            struct mirror_layout without_parent = mirror_layouts[i];
+
+            without_parent.n_columns--;
+            write_task_upsert(&without_parent, &upserts[i]);
         } else {
-            write_upsert(&created, &upserts[i]);
+            write_upsert(&mirror_layouts[i], &upserts[i]);
         }
         buffer_append_byte(&upserts[i], 0);
-        write_create(&created, &creates[i]);
+        write_create(&mirror_layouts[i], &creates[i]);
         buffer_append_byte(&creates[i], 0);
     }
 }

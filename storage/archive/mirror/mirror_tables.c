@@ -25,7 +25,8 @@ static const char *version_1[7] = {
     "STORED, "
     "time timestamptz, "
     "node text, "
-    "updated_at timestamptz)",
+    "updated_at timestamptz, "
+    "replacements bigint NOT NULL DEFAULT 0)",
     "INSERT INTO position (revision, newest_revision) VALUES (0, 0)",
 };
 static const char *version_2[3];

@@ -64,8 +64,8 @@ MUST_USE enum status mirror_tables_merge(struct postgres_connection *connection,
                                          struct mirror_batch *batch, struct mirror_written *written,
                                          struct error *error);
 
-/* As mirror_tables_invalidate(), and store the count of @replacements. The column for it is added
- * here, so that programs of feature level 4 can use the tables until then. */
+/* As mirror_tables_invalidate(), and store the count of @replacements. Adds the column for it to a
+ * table that was created without it, by 0.8.0 or earlier. */
 MUST_USE enum status mirror_tables_count_replacements(struct postgres_connection *connection,
                                                       uint64_t replacements, struct error *error);
 

@@ -251,7 +251,8 @@ static enum status check_replacements(struct mirror_transaction *transaction,
     }
     if (!is_empty) {
         log_warn("mirror",
-                 "a member with a damaged state was replaced, and may have written wrong rows: "
+                 "a member that was repaired, or removed while it was down or damaged, may have "
+                 "written wrong rows: "
                  "copying all data again url=%s",
                  connection->url->shown);
     }
