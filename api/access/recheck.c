@@ -127,6 +127,9 @@ void recheck_wait(struct request *request, handler_cb handler, handler_cb on_unc
         handler(request);
         return;
     }
+    if (reads_refuse_on_spare(request)) {
+        return;
+    }
     request->handler = handler;
     request->on_unconfirmed = on_unconfirmed != NULL ? on_unconfirmed : recheck_fail_unconfirmed;
     reads_linearizable(request, on_confirmed);

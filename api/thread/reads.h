@@ -29,6 +29,10 @@ void reads_linearizable(struct request *request, reads_serve_cb serve);
 /* The same when this node has @min_revision. @serve may run before this returns. */
 void reads_stale(struct request *request, uint64_t min_revision, reads_serve_cb serve);
 
+/* Respond with 503 and return true if this node is a spare, unless @request came through the
+ * socket. A spare learns of no erasure and no revocation, so it must not serve its old state. */
+bool reads_refuse_on_spare(struct request *request);
+
 /* For a read that looked at the state later, with @now_ms of its first view, and found @awaited_ms
  * set there: call @serve again when the state has that time. No view may be open. */
 void reads_again(struct request *request, reads_serve_cb serve, uint64_t now_ms,

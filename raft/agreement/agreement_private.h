@@ -118,6 +118,7 @@ struct agreement {
     struct lag_history committed;
     struct lag_readiness readiness;
     uint64_t led_ms; /* The last tick at which this node led; 0: never. */
+    uint64_t no_leader_report_ms; /* The last tick without a fresh status report from a leader. */
 
     struct log_limit refused_log;
     struct log_reminder checkpoint_reminder;

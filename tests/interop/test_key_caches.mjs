@@ -76,14 +76,12 @@ async function follow(t, token) {
 
 const readiness = async (url) => (await fetch(`${url}/readyz`)).json()
 
-/** Waits for the warning, and returns its texts in /readyz and in the status. */
+/** Waits for the warning, and returns its texts in /v1/cluster and in the status. */
 async function warningOf(url, code) {
-  const { details } = await until(async () => {
-    const ready = await readiness(url)
-    return ready.warnings?.includes(code) && ready
-  })
+  await until(async () => (await readiness(url)).warnings?.includes(code))
+  const { warnings } = await (await fetch(`${url}/v1/cluster`)).json()
   const status = await cli(['-e', url, 'status']).catch((error) => error)
-  return [details.join(), (status.stdout + status.stderr).replace(/\s+/g, ' ')]
+  return [warnings.join(), (status.stdout + status.stderr).replace(/\s+/g, ' ')]
 }
 
 describe('keys', { concurrency: true }, () => {

@@ -872,8 +872,6 @@ export interface components {
             op?: number;
             /** @description A machine-readable reason. With member-refused: unreachable, name-taken, address-taken, other-cluster, not-joining, version, clock, removed, too-many, last-voter, quorum, incomplete, unhealthy, role, drained, busy, running. With fenced, for a task: no-task, restored, unknown-epoch, taken-over, worker-lost, timeout, requeued, succeeded, failed, cancelled, no-holder. */
             reason?: string;
-            /** @description With not-ready: human-readable messages about members that need attention. */
-            details?: string[];
             /**
              * @description With quota-exceeded: the quota's name.
              * @enum {string}
@@ -1034,8 +1032,6 @@ export interface components {
             ready: boolean;
             /** @description Machine-readable warnings; later versions may add more: state-differs, states-split, clock-offset, time-held, member-clock, archive-behind, archive-space-low, archive-retention-short, archive-retention-lowered, archive-retention-differs, archive-unused, archive-unverified, restore-slow, archive-unprotected, issuer-keys-failing, mirror-failing, sentry-failing, mirror-behind, no-majority, no-leader, member-silent, member-unreachable, disk-nearly-full, member-not-encrypted, member-falls-behind, member-lags, member-copied, member-in-doubt, member-damaged, member-diverged, transfer-failing, api-open, join-missing, zone-has-majority, replaced-data, certificate-expires, certificate-unusable, archives-differ, mirrors-differ, time-zone-missing. */
             warnings?: string[];
-            /** @description Human-readable messages about members and certificates that need attention. */
-            details?: string[];
         };
         ReleaseSessionRequest: {
             epoch: number;

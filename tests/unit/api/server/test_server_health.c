@@ -36,16 +36,18 @@ static void readiness_names_its_causes(void **state)
     atomic_store(&fake_cluster.warnings, NODE_WARNING_STATES_SPLIT);
     client_send(fd, "GET /readyz HTTP/1.1\r\n" HOST "\r\n");
     assert_int_equal(client_answer(fd, &answers), 200);
-    assert_true(answers_body_has(&answers, "{\"ready\":true,\"warnings\":[\"states-split\"],"
-                                           "\"details\":[\"the voters have different states"));
+    /* Only codes, because the caller has no token. */
+    assert_true(
+        slice_equals_string(answers.body, "{\"ready\":true,\"warnings\":[\"states-split\"]}\n"));
     atomic_store(&fake_cluster.warnings, NODE_WARNING_STATES_SPLIT | NODE_WARNING_STATE_DIFFERS);
     client_send(fd, "GET /readyz HTTP/1.1\r\n" HOST "\r\n");
     assert_int_equal(client_answer(fd, &answers), 200);
-    assert_true(answers_body_has(&answers, "\"warnings\":[\"state-differs\",\"states-split\"],"));
+    assert_true(answers_body_has(&answers, "\"warnings\":[\"state-differs\",\"states-split\"]}"));
     atomic_store(&fake_cluster.causes, NODE_CAUSE_NO_LEADER | NODE_CAUSE_SLOW_DISK);
     client_send(fd, "GET /readyz HTTP/1.1\r\n" HOST "\r\n");
     assert_int_equal(client_answer(fd, &answers), 503);
     assert_true(answers_body_has(&answers, "\"causes\":[\"no-leader\",\"slow-disk\"]"));
+    assert_false(answers_body_has(&answers, "different states"));
     client_close(fd, &answers);
     server_stop(server);
 }
@@ -84,8 +86,7 @@ static void a_cluster_time_that_is_not_that_of_the_clocks_is_a_warning(void **st
     atomic_store(&fake_cluster.clock_offset_ms, 10001);
     client_send(fd, "GET /readyz HTTP/1.1\r\n" HOST "\r\n");
     assert_int_equal(client_answer(fd, &answers), 200);
-    assert_true(answers_body_has(&answers, "{\"ready\":true,\"warnings\":[\"clock-offset\"],"));
-    assert_true(answers_body_has(&answers, "ahead of the clocks"));
+    assert_true(answers_body_has(&answers, "{\"ready\":true,\"warnings\":[\"clock-offset\"]}"));
     client_send(fd, "GET /metrics HTTP/1.1\r\n" HOST "\r\n");
     assert_int_equal(client_answer(fd, &answers), 200);
     assert_true(answers_body_has(&answers, "\nholdfast_clock_offset_seconds 10.001\n"));
