@@ -242,5 +242,6 @@ int main(void)
     };
 
     process_limit_test(PROCESS_LIMIT_S);
+    assert_int_equal(setenv("HOLDFAST_FEATURE_DELAY", "0", 1), 0);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

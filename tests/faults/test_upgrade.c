@@ -115,6 +115,7 @@ static int setup(void **state)
 
     assert_non_null(f);
     *state = f;
+    assert_int_equal(setenv("HOLDFAST_FEATURE_DELAY", "0", 1), 0);
     if (released.missing[0] != '\0') {
         return 0;
     }
@@ -140,7 +141,6 @@ static int teardown(void **state)
 {
     struct fixture *f = *state;
 
-    assert_int_equal(unsetenv("HOLDFAST_FEATURE_DELAY"), 0);
     sample_data_close(&f->data);
     sample_data_close(&f->mixed[0]);
     sample_data_close(&f->mixed[1]);
@@ -378,7 +378,7 @@ static void nodes_are_upgraded_one_by_one_and_may_go_back_until_the_level_rises(
     f->load->passed = true;
 }
 
-static void within_the_feature_delay_all_nodes_may_go_back(void **state)
+static void by_default_all_nodes_may_go_back(void **state)
 {
     struct fixture *f = *state;
     struct cluster *cluster;
@@ -386,7 +386,7 @@ static void within_the_feature_delay_all_nodes_may_go_back(void **state)
     need_released_programs();
     cluster = &f->load->cluster;
     under_load_begin(f->load);
-    assert_int_equal(setenv("HOLDFAST_FEATURE_DELAY", "1d", 1), 0);
+    assert_int_equal(unsetenv("HOLDFAST_FEATURE_DELAY"), 0);
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         under_load_install(f->load, i, NULL);
     }
@@ -602,7 +602,7 @@ int main(void)
         cmocka_unit_test(its_interface_is_what_was_written_down),
         TEST(both_versions_keep_equal_states_at_the_base_level),
         TEST(nodes_are_upgraded_one_by_one_and_may_go_back_until_the_level_rises),
-        TEST(within_the_feature_delay_all_nodes_may_go_back),
+        TEST(by_default_all_nodes_may_go_back),
         TEST(it_is_encrypted_and_closed_while_clients_write),
         TEST(its_snapshot_and_its_archive_are_restored),
     };
