@@ -211,6 +211,23 @@ static void check_single_leader(struct node *node, uint64_t term)
                "node %u leads term %" PRIu64 " again after a restart", node->number, term);
 }
 
+/* A leader decides on members and levels only from a table that includes all earlier leaders'
+ * decisions, or it might contradict one (docs/internals/libraft.md, rule 10). */
+static void check_decision(const struct node *node, const struct seam_view *view)
+{
+    const struct agreement *agreement = node->agreement;
+    const uint64_t sequence = agreement->changes.sequence;
+
+    if (!batch_has(&agreement->batch, sequence) ||
+        batch_find(&agreement->batch, sequence)->term != view->term) {
+        return;
+    }
+    SIM_EXPECT(node->cluster->sim, agreement->table.applied_index >= view->barrier_index,
+               "node %u proposes a change with the member table of index %" PRIu64
+               ", but earlier terms end at %" PRIu64,
+               node->number, agreement->table.applied_index, view->barrier_index);
+}
+
 void checks_view(struct node *node, const struct seam_view *view)
 {
     struct cluster *cluster = node->cluster;
@@ -233,6 +250,7 @@ void checks_view(struct node *node, const struct seam_view *view)
         view->own_index > view->configuration_index ? view->own_index : view->configuration_index;
     SIM_EXPECT(cluster->sim, !view->needs_state, "node %u leads without its state", node->number);
     check_single_leader(node, view->term);
+    check_decision(node, view);
 }
 
 void checks_readiness(const struct node *node)

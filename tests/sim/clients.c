@@ -212,6 +212,10 @@ static void check_expiry(const struct read_op *read, const struct item_seen *see
         return;
     }
     if (seen->value == 0) {
+        /* Otherwise a later leader could continue with an earlier time, and revive the item. */
+        SIM_EXPECT(cluster->sim, read->node->executor.now.time_ms >= seen->expires_at_ms,
+                   "node %u hides item %u before the log has reached its expiry",
+                   read->node->number, read->target);
         item->gone_ms = seen->expires_at_ms;
         item->gone_call = histories_now(&cluster->histories);
         return;
