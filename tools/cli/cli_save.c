@@ -7,7 +7,6 @@
 #include "tools/client/cli_download.h"
 #include "tools/client/cli_progress.h"
 
-#define FIRST_BYTE_MS (10ull * 60 * 1000)
 #define STANDSTILL_MS (60ull * 1000)
 
 struct receiver {
@@ -67,7 +66,7 @@ static enum cli_exit receive(struct cli *cli, struct client_request *request, st
         .file = save->name,
         .fd = save->file.fd,
         .take = save->file.is_stream ? take : NULL,
-        .first_byte_ms = FIRST_BYTE_MS,
+        .first_byte_ms = STANDSTILL_MS,
         .standstill_ms = STANDSTILL_MS,
         .refused_ms = cli->options->timeout_ms,
         .waits_while_alive = !cli_given(cli->options, CLI_TIMEOUT),

@@ -7,7 +7,7 @@
  * the download starts over at fallback_path.
  *
  * What can go wrong: an error status ends the download, unless another attempt may cure it. So does
- * a standstill of standstill_ms. */
+ * a standstill, but with waits_while_alive only once every endpoint has had its turn. */
 #include "tools/client/cli_download.h"
 #include "tools/client/authorization.h"
 
@@ -327,6 +327,7 @@ static enum cli_exit run(struct arrival *arrival)
     struct error refusal = {0}; /* What a node said last. */
     unsigned in_vain = 0; /* Attempts since something came. */
     size_t endpoint = 0;
+    size_t n_standstills = 0;
 
     for (;;) {
         const struct address *node = &endpoints->list[endpoint];
@@ -355,6 +356,12 @@ static enum cli_exit run(struct arrival *arrival)
             endpoint = status == STATUS_OK ? endpoint : (endpoint + 1) % endpoints->count;
             in_vain = 0;
             continue;
+        }
+        if (status == STATUS_CANCELED && download->waits_while_alive &&
+            ++n_standstills < endpoints->count) {
+            is_last = false; /* That node is frozen, but the cluster may work without it. */
+            in_vain = 0;
+            arrival->progress_ms = clock_ms();
         }
         if (is_last) {
             return code;

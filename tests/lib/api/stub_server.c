@@ -83,10 +83,10 @@ static bool answer(const struct client *client, const struct stub_step *step)
     struct buffer text = BUFFER_EMPTY;
     ssize_t n;
 
-    buffer_append_format(&text, "HTTP/1.1 %u X\r\n%s%sContent-Length: %zu\r\n\r\n%s", step->status,
-                         step->fields == NULL ? "" : step->fields,
-                         is_marked ? "" : "Holdfast-Revision: 0\r\n",
-                         strlen(body) + (step->conduct == STUB_CUT ? 1 : 0), body);
+    buffer_append_format(
+        &text, "HTTP/1.1 %u X\r\n%s%sContent-Length: %zu\r\n\r\n%s", step->status,
+        step->fields == NULL ? "" : step->fields, is_marked ? "" : "Holdfast-Revision: 0\r\n",
+        strlen(body) + (step->conduct == STUB_CUT || step->conduct == STUB_STALL), body);
     n = send(client->fd, text.data, text.size, MSG_NOSIGNAL);
     buffer_close(&text);
     return n >= 0 && step->conduct != STUB_CUT;

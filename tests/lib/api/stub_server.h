@@ -16,6 +16,7 @@ enum stub_conduct {
     STUB_CLOSE,  /* Close the connection instead. */
     STUB_SILENT, /* Say nothing. */
     STUB_CUT,    /* Announce one byte more than the body has, and close behind it. */
+    STUB_STALL,  /* The same, but keep the connection open. */
     STUB_END     /* Ends a script. */
 };
 

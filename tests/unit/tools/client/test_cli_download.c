@@ -28,6 +28,7 @@ struct fixture {
     struct error error;
     unsigned progress;
     unsigned retries;
+    uint64_t frozen_at_bytes;
     struct buffer taken;
 };
 
@@ -244,6 +245,61 @@ static void the_wait_for_the_first_byte_lasts_while_the_node_is_alive(void **sta
     assert_asked(f, 0, 3, "GET /livez ", true);
 }
 
+/* Once a server has its request, it stands still at once, while the others have all the time. */
+static void freeze_first_server(void *data, uint64_t done, uint64_t of)
+{
+    struct fixture *f = data;
+    const bool is_frozen = f->download.attempts == 1 && stub_server_count(f->servers[0]) > 0 &&
+                           done == f->frozen_at_bytes;
+
+    (void)of;
+    f->download.first_byte_ms = is_frozen ? 1 : PATIENCE_MS;
+    f->download.standstill_ms = is_frozen ? 1 : PATIENCE_MS;
+}
+
+static void pass_over_frozen(struct fixture *f, const struct stub_step *frozen, uint64_t bytes)
+{
+    static const struct stub_step whole[] = {{STUB_ANSWER, 200, TAG_B, "another"}, STUB_LAST};
+
+    f->frozen_at_bytes = bytes;
+    f->download.waits_while_alive = true;
+    f->download.on_progress = freeze_first_server;
+    f->download.data = f;
+    serve(f, frozen);
+    serve(f, whole);
+    assert_int_equal(run(f), CLI_OK);
+    assert_file(f, "another");
+    assert_int_equal(f->download.attempts, 2);
+}
+
+static void a_frozen_node_is_passed_over(void **state)
+{
+    static const struct stub_step frozen[] = {{STUB_SILENT, 0, NULL, NULL}, STUB_LAST};
+
+    pass_over_frozen(*state, frozen, 0);
+}
+
+static void a_node_that_freezes_while_it_sends_is_passed_over(void **state)
+{
+    static const struct stub_step frozen[] = {{STUB_STALL, 200, TAG_A, "01234"}, STUB_LAST};
+
+    pass_over_frozen(*state, frozen, 5);
+}
+
+static void the_download_fails_when_every_node_is_frozen(void **state)
+{
+    static const struct stub_step frozen[] = {{STUB_SILENT, 0, NULL, NULL}, STUB_LAST};
+    struct fixture *f = *state;
+
+    f->download.waits_while_alive = true;
+    f->download.first_byte_ms = 50;
+    f->download.standstill_ms = 50;
+    serve(f, frozen);
+    serve(f, frozen);
+    assert_int_equal(run(f), CLI_UNAVAILABLE);
+    assert_int_equal(f->download.attempts, 2);
+}
+
 static void a_full_disk_is_told(void **state)
 {
     static const struct stub_step script[] = {{STUB_ANSWER, 200, TAG_A, "all of it"}, STUB_LAST};
@@ -427,7 +483,13 @@ int main(void)
         cmocka_unit_test_setup_teardown(who_is_busy_is_asked_again, setup, teardown),
         cmocka_unit_test_setup_teardown(a_no_is_the_end, setup, teardown),
         cmocka_unit_test_setup_teardown(a_standstill_is_the_end, setup, teardown),
-        cmocka_unit_test_setup_teardown(the_wait_for_the_first_byte_lasts_while_the_node_is_alive, setup, teardown),
+        cmocka_unit_test_setup_teardown(the_wait_for_the_first_byte_lasts_while_the_node_is_alive,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(a_frozen_node_is_passed_over, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_node_that_freezes_while_it_sends_is_passed_over, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(the_download_fails_when_every_node_is_frozen, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(a_full_disk_is_told, setup, teardown),
         cmocka_unit_test_setup_teardown(a_stream_gets_each_byte_once, setup, teardown),
         cmocka_unit_test_setup_teardown(a_stream_cannot_begin_again, setup, teardown),
