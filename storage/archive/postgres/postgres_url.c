@@ -11,6 +11,8 @@
 #define SCHEMA "schema="
 #define READER "reader="
 
+#define SETTING_NAME_BYTES "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_-"
+
 static enum status not_a_url(struct error *error)
 {
     return error_set(error, STATUS_INVALID,
@@ -259,6 +261,44 @@ static char *show(const PQconninfoOption *options, const struct postgres_url *ur
     return text_of(&text);
 }
 
+/* True if libpq accepts a URL that has only the @size bytes of @setting. */
+static bool is_accepted(const char *setting, size_t size)
+{
+    struct buffer url = BUFFER_EMPTY;
+    PQconninfoOption *options;
+    bool is_parsed;
+
+    buffer_append_format(&url, "postgres://?%.*s", (int)size, setting);
+    buffer_append_byte(&url, 0);
+    options = PQconninfoParse((const char *)url.data, NULL);
+    is_parsed = options != NULL;
+    PQconninfoFree(options);
+    buffer_close(&url);
+    return is_parsed;
+}
+
+/* Name the first setting of @url that libpq rejects, such as one that is meant for another driver.
+ * libpq's own message may quote the password, and so may any text before an "@". */
+static enum status explain_refusal(const char *url, struct error *error)
+{
+    const char *setting = settings_of(url);
+
+    while (*setting != '\0') {
+        const size_t size = strcspn(setting, "&");
+        const size_t name_size = strspn(setting, SETTING_NAME_BYTES);
+
+        if (setting[name_size] == '=' && strchr(setting, '@') == NULL &&
+            !is_accepted(setting, size)) {
+            return error_set(error, STATUS_INVALID,
+                             "libpq does not accept the setting \"%.*s\" in the PostgreSQL URL: "
+                             "remove it, or correct it",
+                             (int)name_size, setting);
+        }
+        setting += size + (setting[size] == '&');
+    }
+    return not_a_url(error);
+}
+
 enum status postgres_url_parse(struct postgres_url *url, const char *text,
                                const char *default_schema, struct error *error)
 {
@@ -273,9 +313,10 @@ enum status postgres_url_parse(struct postgres_url *url, const char *text,
     parsed.schema = parsed.schema == NULL ? memory_copy_string(default_schema) : parsed.schema;
     options = PQconninfoParse(parsed.libpq, NULL);
     if (options == NULL || !may_be_shown(options)) {
+        status = options == NULL ? explain_refusal(parsed.libpq, error) : not_a_url(error);
         PQconninfoFree(options); /* Accepts NULL. */
         postgres_url_close(&parsed);
-        return not_a_url(error);
+        return status;
     }
     status = check_hosts(or_empty(value_of(options, "host")), or_empty(value_of(options, "port")),
                          error);

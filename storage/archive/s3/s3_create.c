@@ -257,6 +257,10 @@ static enum status try_out(struct s3_service *service, struct error *error)
                          "overwritten: use another store. Google Cloud Storage always ignores this "
                          "header, and Ceph 16 does so in versioned buckets");
     }
+    if (status == STATUS_UNSUPPORTED) {
+        return error_prefix(error, "the server rejects \"If-None-Match: *\", which keeps backups "
+                                   "from being overwritten: use another store");
+    }
     if (status != STATUS_EXISTS) {
         return status;
     }

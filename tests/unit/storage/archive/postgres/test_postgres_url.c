@@ -132,6 +132,22 @@ static void a_password_that_is_not_encoded_is_refused_and_not_shown(void **state
     check_refused("postgres://u:secret%@h/d");
     check_refused("postgres://u:secret%00@h/d");
     check_refused("postgres://u:cret");
+    check_refused("postgres://u:1/se?cret=x@h/d");
+}
+
+static void a_setting_of_another_driver_is_named(void **state)
+{
+    struct postgres_url url;
+    struct error error;
+
+    (void)state;
+    assert_int_equal(postgres_url_parse(&url,
+                                        "postgres://u:secret@h/d?ssl=true&schema=x&requiressl=1&"
+                                        "pgbouncer=true&connection_limit=1",
+                                        POSTGRES_SCHEMA, &error),
+                     STATUS_INVALID);
+    assert_string_equal(error.text, "libpq does not accept the setting \"pgbouncer\" in the "
+                                    "PostgreSQL URL: remove it, or correct it");
 }
 
 static void settings_that_are_not_known_are_refused(void **state)
@@ -240,6 +256,7 @@ int main(void)
         cmocka_unit_test(a_reader_is_kept_from_libpq_and_is_of_mirrors_alone),
         cmocka_unit_test(hosts_of_all_kinds_are_shown),
         cmocka_unit_test(a_password_that_is_not_encoded_is_refused_and_not_shown),
+        cmocka_unit_test(a_setting_of_another_driver_is_named),
         cmocka_unit_test(settings_that_are_not_known_are_refused),
         cmocka_unit_test(lists_are_taken_apart),
         cmocka_unit_test(every_server_of_a_long_list_is_a_target),

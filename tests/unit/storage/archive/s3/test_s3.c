@@ -144,13 +144,16 @@ static void a_server_is_tried_out_before_the_first_object(void **state)
     assert_int_equal(s3_fixture_put(f, "x"), STATUS_UNSUPPORTED);
     s3_fixture_assert_told(f, "Google Cloud Storage always ignores");
     s3_fixture_assert_told(f, "could not create \"x\" in s3://archive");
+    S3_PLAN(f, {S3_SAY, 501, NULL, S3_ERROR("NotImplemented")});
+    assert_int_equal(s3_fixture_put(f, "x"), STATUS_UNSUPPORTED);
+    s3_fixture_assert_told(f, "the server rejects \"If-None-Match: *\"");
     S3_PLAN(f, {S3_SAY, 403, NULL, S3_ERROR("AccessDenied")});
     assert_int_equal(s3_fixture_put(f, "x"), STATUS_PERMISSION);
     assert_int_equal(s3_fixture_put(f, "x"), STATUS_OK); /* Once it heeds conditions ... */
-    s3_fixture_assert_sent(f, 3, "PUT /archive/some/where/.create-only HTTP/1.1", true);
-    s3_fixture_assert_sent(f, 4, "PUT /archive/some/where/x HTTP/1.1", true);
+    s3_fixture_assert_sent(f, 4, "PUT /archive/some/where/.create-only HTTP/1.1", true);
+    s3_fixture_assert_sent(f, 5, "PUT /archive/some/where/x HTTP/1.1", true);
     assert_int_equal(s3_fixture_put(f, "y"), STATUS_OK); /* ... it is asked no more. */
-    assert_int_equal(s3_stub_count(f->stub), 6);
+    assert_int_equal(s3_stub_count(f->stub), 7);
     assert_int_equal(s3_fixture_count(f, &n), STATUS_OK);
     assert_int_equal(n, 2);
 }
