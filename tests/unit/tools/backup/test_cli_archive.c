@@ -208,7 +208,8 @@ static void what_is_wanted_is_not_pruned(void **state)
     json_t *json;
 
     archive_fixture_list(f->archive, &before);
-    assert_int_equal(run(f, "prune", f->archive->url, NULL), CLI_OK);
+    assert_int_equal(run(f, "prune", f->archive->url, "--yes", NULL), CLI_USAGE);
+    assert_int_equal(run(f, "prune", f->archive->url, "--retention=30", NULL), CLI_OK);
     assert_non_null(strstr(output(f), "nothing was removed; to remove these backups, add --yes"));
     assert_int_equal(
         run(f, "prune", f->archive->url, "--retention", LONG, "--yes", "-o", "json", NULL), CLI_OK);
@@ -278,7 +279,8 @@ static void a_parent_is_kept_until_its_child_is_verified(void **state)
     assert_int_equal(
         parent_create(archive->repository, base, &parent, archive->work_path, &archive->error),
         STATUS_OK);
-    assert_int_equal(run(f, "prune", archive->url, "--cluster", old, "--yes", NULL), CLI_OK);
+    assert_int_equal(
+        run(f, "prune", archive->url, "--retention=30", "--cluster", old, "--yes", NULL), CLI_OK);
     assert_non_null(strstr(output(f), "were removed: 0 full"));
     assert_int_equal(abandon(f, old), CLI_CONFLICT);
     assert_non_null(strstr(output(f), "kept (needed)"));
@@ -286,7 +288,8 @@ static void a_parent_is_kept_until_its_child_is_verified(void **state)
     assert_int_equal(marks_verified(archive->repository, full, &verification, archive->work_path,
                                     &archive->error),
                      STATUS_OK);
-    assert_int_equal(run(f, "prune", archive->url, "--cluster", old, "--yes", NULL), CLI_OK);
+    assert_int_equal(
+        run(f, "prune", archive->url, "--retention=30", "--cluster", old, "--yes", NULL), CLI_OK);
     assert_non_null(strstr(output(f), "were removed: 1 full"));
     for (unsigned i = 0; i < 2; i++) { /* Nothing of them remains for the second run. */
         assert_int_equal(abandon(f, old), i == 0 ? CLI_OK : CLI_NOT_FOUND);
@@ -321,10 +324,12 @@ static void a_damaged_parent_keeps_the_chains_of_all_other_clusters(void **state
     assert_non_null(strstr(output(f), name));
 
     make_old_full(f, parent.cluster_id, 3000, name);
-    assert_int_equal(run(f, "prune", archive->url, "--cluster", old, "--yes", NULL), CLI_OK);
+    assert_int_equal(
+        run(f, "prune", archive->url, "--retention=30", "--cluster", old, "--yes", NULL), CLI_OK);
     assert_non_null(strstr(output(f), "were removed: 0 full"));
     assert_non_null(strstr(output(f), parent.cluster_id));
-    assert_int_equal(run(f, "prune", archive->url, "--cluster", old, "-ojson", NULL), CLI_OK);
+    assert_int_equal(
+        run(f, "prune", archive->url, "--retention=30", "--cluster", old, "-ojson", NULL), CLI_OK);
     assert_non_null(strstr(output(f), "\"needed\""));
 
     assert_int_equal(abandon(f, parent.cluster_id), CLI_OK);
