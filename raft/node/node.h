@@ -76,7 +76,7 @@ struct node_options {
     uint64_t archive_full_ms;
     uint64_t archive_restore_target_ms; /* 0: there is none. */
     unsigned archive_retention_days; /* 0: RETENTION_DAYS. */
-    uint64_t archive_local_bytes;    /* 0: no bound. */
+    uint64_t archive_local_bytes;    /* 0: no bound; or FORECAST_AUTO_BYTES. */
     const char *mirror;              /* storage/archive/mirror/mirror.h; NULL: none. */
     void *data;
     /* Any thread (the consensus thread, or one that met a damaged record): the node cannot go on;

@@ -91,7 +91,8 @@ struct machine_position {
     uint64_t stored;
     uint64_t revision;
     uint64_t origin_revision; /* The last one before a restore or recovery; 0: there was none. */
-    uint64_t restored_ms; /* When that was, if nothing has changed since; or 0. */
+    uint64_t origin_ms;       /* When that was; or 0. */
+    uint64_t restored_ms;     /* The same, but 0 if anything has changed since. */
     uint64_t time_ms;
     uint64_t hash[2]; /* machine_state_hash() */
     unsigned feature_level;

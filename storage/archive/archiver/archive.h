@@ -24,7 +24,7 @@ struct archive_options {
     const char *local_directory; /* What ARCHIVE_LOCAL stands for. */
     const char *work_directory;  /* Made if it is missing. */
     struct authority_file *authority; /* contents.h */
-    uint64_t local_bytes;        /* What is local takes no more; 0: no bound. */
+    uint64_t local_bytes;             /* The limit of "local"; 0: none; or FORECAST_AUTO_BYTES. */
     /* See archiver.h; @archiver.url, keys, work_directory and on_turn are ours. */
     struct archiver_options archiver;
 };

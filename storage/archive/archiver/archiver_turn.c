@@ -216,6 +216,9 @@ static enum status check_chain(struct archiver *archiver, bool is_asked, struct 
                  ? archiver_load_catalog(archiver, error)
                  : archiver_check_presence(archiver, is_asked, error);
     if (status == STATUS_OK) {
+        status = archiver_check_encryption(archiver, error);
+    }
+    if (status == STATUS_OK) {
         status = archiver_link_parent(archiver, error);
     }
     if (status == STATUS_OK) {

@@ -149,3 +149,11 @@ uint64_t forecast_retention_ms(const struct catalog *catalog, const struct forec
                ? 0
                : at_most((double)(plan->capacity_bytes - fixed_bytes) / rate, plan->wanted_ms);
 }
+
+uint64_t forecast_auto_bytes(uint64_t used_bytes, uint64_t spare_bytes)
+{
+    const uint64_t least_bytes = 10ull << 30;
+    const uint64_t half = used_bytes / 2 + spare_bytes / 2;
+
+    return half > least_bytes ? half : least_bytes;
+}

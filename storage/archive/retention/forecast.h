@@ -39,4 +39,12 @@ struct forecast_plan {
 /* Estimate how far back restores can reach at the current write rate. At most plan->wanted_ms. */
 uint64_t forecast_retention_ms(const struct catalog *catalog, const struct forecast_plan *plan);
 
+/* As a limit on a repository's size, this stands for forecast_auto_bytes(). */
+#define FORECAST_AUTO_BYTES UINT64_MAX
+
+/* The size up to which a repository of @used_bytes may grow, if its disk has @spare_bytes more: as
+ * much as it then leaves free, and at least 10 GiB. Without a limit, it would fill the disk, and
+ * then have to drop nearly all its history at once. */
+uint64_t forecast_auto_bytes(uint64_t used_bytes, uint64_t spare_bytes);
+
 #endif

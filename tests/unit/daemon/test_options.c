@@ -384,9 +384,11 @@ static void a_small_archive_limit_without_a_unit_is_ignored(void **state)
         uint64_t bytes;
         bool warns;
     } sizes[] = {
-        {"0", 0, false},           {"1", 1, false},       {"1.5", 0, true},
-        {"2", 0, true},            {" 50 ", 0, true},     {"99999", 0, true},
-        {"100000", 100000, false}, {"64K", 65536, false}, {"50B", 50, false},
+        {"0", 0, false},           {"1", 1, false},
+        {"1.5", 0, true},          {"2", 0, true},
+        {" 50 ", 0, true},         {"99999", 0, true},
+        {"100000", 100000, false}, {"64K", 65536, false},
+        {"50B", 50, false},        {" Auto", UINT64_MAX, false},
     };
     struct fixture *f = *state;
 

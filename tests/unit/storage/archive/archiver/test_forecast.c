@@ -142,6 +142,18 @@ static void the_advised_command_quotes_the_url(void **state)
     assert_true(warns(ARCHIVE_WARNING_LOWERED, statuses, "prune 'file:///ann'\\''s' --cluster"));
 }
 
+static void by_default_an_archive_takes_as_much_as_it_leaves_free(void **state)
+{
+    const uint64_t gib = 1ull << 30;
+
+    (void)state;
+    assert_int_equal(forecast_auto_bytes(11 * gib, 69 * gib), 40 * gib);
+    assert_int_equal(forecast_auto_bytes(40 * gib, 40 * gib - 2), 40 * gib - 1);
+    assert_int_equal(forecast_auto_bytes(0, 20 * gib + 2), 10 * gib + 1);
+    assert_int_equal(forecast_auto_bytes(gib, 0), 10 * gib);
+    assert_true(forecast_auto_bytes(gib, UINT64_MAX) > UINT64_MAX / 2); /* Unknown free space. */
+}
+
 #define TEST(name) cmocka_unit_test(name)
 
 int main(void)
@@ -153,6 +165,7 @@ int main(void)
         TEST(retention_is_forecast_on_the_first_day),
         TEST(each_warning_begins_one_past_its_target),
         TEST(the_advised_command_quotes_the_url),
+        TEST(by_default_an_archive_takes_as_much_as_it_leaves_free),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
