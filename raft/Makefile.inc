@@ -118,6 +118,7 @@ libraftroom_a_SOURCES = \
 	raft/recovery/offline.c raft/recovery/offline.h \
 	raft/recovery/offline_members.c raft/recovery/offline_members.h \
 	raft/recovery/offline_private.h \
+	raft/recovery/offline_repeat.c \
 	raft/recovery/offline_restore.c \
 	raft/recovery/offline_survey.c \
 	raft/recovery/received.c raft/recovery/received.h \

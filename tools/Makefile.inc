@@ -142,6 +142,7 @@ libtools_a_SOURCES = \
 	tools/tenant/importer.c tools/tenant/importer.h \
 	tools/tenant/live_object.c tools/tenant/live_object.h \
 	tools/tenant/name_set.c tools/tenant/name_set.h \
+	tools/tenant/restore_erased.c tools/tenant/restore_erased.h \
 	tools/tenant/restore_objects.c tools/tenant/restore_objects.h \
 	tools/tenant/export_offline.c tools/tenant/export_offline.h \
 	tools/tenant/restore_source.c tools/tenant/restore_source.h \
@@ -174,6 +175,7 @@ unit_tests += \
 	tests/unit/tools/backup/test_cli_archive \
 	tests/unit/tools/backup/test_cli_inspect \
 	tests/unit/tools/backup/test_cli_prepare \
+	tests/unit/tools/backup/test_cli_repeat \
 	tests/unit/tools/backup/test_data_owner \
 	tests/unit/tools/backup/test_service_directory \
 	tests/unit/tools/bench/test_bench_connection \
@@ -236,4 +238,5 @@ tests_unit_tools_commands_test_cli_members_LDFLAGS = $(STOPPED_CLOCK)
 tests_unit_tools_commands_test_cli_status_SOURCES = \
 	tests/unit/tools/commands/test_cli_status.c $(STOPPED_CLOCK_FILES)
 tests_unit_tools_commands_test_cli_status_LDFLAGS = $(STOPPED_CLOCK)
+tests_unit_tools_backup_test_cli_repeat_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=fsync
 tests_unit_tools_backup_test_cli_prepare_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=fsync,--wrap=mdb_txn_commit

@@ -57,7 +57,7 @@ static void on_progress(void *data, enum restore_phase phase, uint64_t bytes, ui
 
     if (phase != archive->phase) {
         progress_end(&archive->progress);
-        progress_begin(&archive->progress, "executing");
+        progress_begin(&archive->progress, phase == RESTORE_SEARCH ? "searching" : "executing");
         archive->phase = phase;
     }
     progress_show(&archive->progress, bytes, of_bytes);
@@ -82,7 +82,7 @@ static void on_retry(void *data, uint64_t failing_ms, const struct error *error)
     }
 }
 
-static void on_mismatch(void *data, const char *warning)
+static void on_warning(void *data, const char *warning)
 {
     struct cli_archive *archive = data;
 
@@ -96,7 +96,8 @@ static void on_earlier_cluster(void *data, const char *cluster_id)
 
     progress_end(&archive->progress);
     cli_warn("that time is before the restore that created this cluster, so its archive has only "
-             "the restored point. For the data of that time, use --cluster %s",
+             "the restored point. For the data of that time, use --cluster %s, or another "
+             "cluster that \"holdfast archive list URL\" shows for that time",
              cluster_id);
 }
 
@@ -129,7 +130,8 @@ enum cli_exit cli_archive_begin(struct cli *cli, const char *url, struct cli_arc
                                         .on_progress = on_progress,
                                         .on_retry = on_retry,
                                         .on_damage = on_damage,
-                                        .on_mismatch = on_mismatch,
+                                        .on_mismatch = on_warning,
+                                        .on_gap = on_warning,
                                         .on_earlier_cluster = on_earlier_cluster};
     options->accepts_mismatch = cli_given(cli->options, CLI_ACCEPT_HASH_MISMATCH);
     if (values[CLI_TO_REVISION] != NULL &&

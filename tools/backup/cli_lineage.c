@@ -2,7 +2,10 @@
  *
  * Each restore creates a new cluster, whose archive begins with a PARENT object that names the
  * cluster it was restored from. The history before that restore is only in the parent's archive.
- * So if --to-time precedes a cluster's creation, this file follows the PARENT objects back. */
+ * So if --to-time precedes a cluster's creation, this file follows the PARENT objects back.
+ *
+ * A restore that was undone leaves a cluster that is no ancestor. Nothing tells it from a copy for
+ * testing, so it is never chosen. If it may have run at that time, the operator must choose. */
 #include <string.h>
 
 #include "base/text/uuid.h"
@@ -58,6 +61,60 @@ static bool leads_to_parent(const struct ancestor *ancestor, uint64_t time_ms)
     return ancestor->parent[0] != '\0' && began_after(ancestor->id, time_ms);
 }
 
+/* The search for the newest restored cluster that had begun by @time_ms, and whose archive goes on
+ * after that of @earlier. */
+struct successor {
+    const struct ancestor *earlier;
+    uint64_t time_ms;
+    char id[IDENTITY_CLUSTER_BYTES + 1]; /* Empty if there is none. */
+};
+
+static enum status note_successor(struct cli *cli, struct repository *repository, const char *base,
+                                  const struct catalog *catalog, void *data)
+{
+    struct successor *successor = data;
+    char id[IDENTITY_CLUSTER_BYTES + 1] = "";
+
+    (void)cli;
+    (void)repository;
+    memcpy(id, base, IDENTITY_CLUSTER_BYTES);
+    /* Cluster ids begin with the time of their creation. */
+    if ((catalog->has_parent || catalog->has_damaged_parent) &&
+        !began_after(id, successor->time_ms) &&
+        retention_last_time_ms(catalog) > successor->earlier->last_ms &&
+        strcmp(id, successor->id) > 0) {
+        memcpy(successor->id, id, sizeof id);
+    }
+    return STATUS_OK;
+}
+
+/* The archive of @earlier ends before the target. Fail if another cluster may have run then. */
+static enum cli_exit refuse_successor(struct cli *cli, struct repository *repository,
+                                      const struct cli_archive *archive,
+                                      const struct ancestor *earlier)
+{
+    const struct cli_archive all = {.keys = archive->keys};
+    struct successor found = {.earlier = earlier, .time_ms = archive->options.to_time_ms};
+    const enum cli_exit code =
+        cli_archive_each_chain(cli, repository, &all, note_successor, &found);
+    const struct error cause = cli->error;
+
+    if (code != CLI_OK) {
+        return cli_fail(cli, code,
+                        "could not find out which cluster ran at that time: %.300s. Choose one "
+                        "with --cluster; the archive of cluster %s ends before that time",
+                        error_quote(&cause), earlier->id);
+    }
+    if (found.id[0] == '\0') {
+        return CLI_OK;
+    }
+    return cli_fail(cli, CLI_USAGE,
+                    "the archive of cluster %s ends before that time, and another restored "
+                    "cluster had begun by then. To restore that one, add --cluster %s; "
+                    "\"holdfast archive list URL\" shows all clusters",
+                    earlier->id, found.id);
+}
+
 static enum cli_exit follow_parents(struct cli *cli, struct repository *repository,
                                     const struct cli_archive *archive,
                                     char cluster_id[IDENTITY_CLUSTER_BYTES + 1])
@@ -86,6 +143,10 @@ static enum cli_exit follow_parents(struct cli *cli, struct repository *reposito
         /* The timestamp in a cluster id may come from a wrong clock, so verify that the parent's
          * archive reaches the target time. */
         if (earlier.last_ms < time_ms && !leads_to_parent(&earlier, time_ms)) {
+            code = refuse_successor(cli, repository, archive, &earlier);
+            if (code != CLI_OK) {
+                return code;
+            }
             if (earlier.last_ms <= chosen.restored_ms) {
                 /* Keep @chosen: its parent's archive has nothing newer than the point from which
                  * @chosen was restored. */

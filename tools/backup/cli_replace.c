@@ -123,7 +123,7 @@ char *cli_replace_old_path(const struct replacement *replacement)
 
 #define NOTE_FORMAT "{s:I, s:s, s:I, s:I, s:I, s:I, s:I}"
 
-/* Hash the arguments that select the restore point. Only the hash is stored, because the URL
+/* Hash the arguments that select what is restored. Only the hash is stored, because the URL
  * could contain a password. */
 static json_int_t hash_request(const struct cli_options *options)
 {
@@ -135,6 +135,8 @@ static json_int_t hash_request(const struct cli_options *options)
 
         hash = XXH3_64bits_withSeed(value, strlen(value), hash);
     }
+    hash ^= (cli_given(options, CLI_WITH_ERASED) ? 1U : 0U) |
+            (cli_given(options, CLI_WITH_REVOKED) ? 2U : 0U);
     return (json_int_t)hash;
 }
 
@@ -269,7 +271,9 @@ static enum cli_exit restore_source(struct cli *cli, const struct replacement *r
         return code;
     }
     if (strcmp(chosen, own) != 0) {
-        cli_warn("that time is before an earlier restore, so cluster %s was chosen", chosen);
+        cli_warn("that time is before an earlier restore, so cluster %s was chosen. Its archive "
+                 "lacks the erasures and revocations since that restore: repeat those yourself",
+                 chosen);
     }
     cli_replace_warn_of_space(replacement->path);
     code = cli_offline_restore_into(cli, source, folder, &replacement->self, chosen, made);

@@ -88,7 +88,7 @@ const struct cli_command cli_user_commands[] = {
         .text = "Deletes, in the background, all sessions, items, tasks and schedules in the "
                 "namespace whose user_id is USER. With --wait, the command returns when the "
                 "erasure has finished. The output shows until when backups still contain the data; "
-                "if you restore an earlier backup, erase the user again.\n"
+                "if you restore an earlier snapshot or export, erase the user again.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast user delete ada@example.org --wait --timeout 10m\n",

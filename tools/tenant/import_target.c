@@ -13,9 +13,13 @@ enum cli_exit import_target_read(struct cli *cli, const char *ns, struct import_
     json_t *row;
     const enum cli_exit code = cli_send_for_json(cli, &request, &row, NULL);
 
-    *target = (struct import_target){.ns = ns, .exists = code == CLI_OK};
+    *target =
+        (struct import_target){.ns = ns, .exists = code == CLI_OK, .created_at_ms = UINT64_MAX};
     if (code != CLI_OK) {
         return code == CLI_NOT_FOUND ? CLI_OK : code;
+    }
+    if (!timestamp_parse(cli_text_of(row, "created_at"), &target->created_at_ms)) {
+        target->created_at_ms = UINT64_MAX;
     }
     if (strcmp(cli_text_of(row, "mode"), "importing") == 0) {
         target->mode = NAMESPACE_IMPORTING;

@@ -10,6 +10,7 @@ struct import_target {
     const char *ns;
     bool exists;
     enum namespace_mode mode;
+    uint64_t created_at_ms; /* UINT64_MAX if it is missing. */
     uint64_t quotas[QUOTAS];
 };
 

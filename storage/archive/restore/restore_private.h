@@ -100,9 +100,10 @@ MUST_USE enum status restore_load_start(struct restore *restore, const struct re
 /* restore_replay.c */
 
 /* Start prefetching the full backup of @manifest (unless NULL), and the objects that @walk will
- * choose. Fails like repository_open(). */
+ * choose after @index. Fails like repository_open(). */
 MUST_USE enum status restore_read_ahead(struct restore *restore, const struct manifest *manifest,
-                                        const struct chain_walk *walk, struct error *error);
+                                        const struct chain_walk *walk, uint64_t index,
+                                        struct error *error);
 /* Record whether the state at the current index matches the hash in the archive. */
 void restore_compare(struct restore *restore, bool matches);
 /* Replay the log entries up to the target, and flush. Sets facts.is_stuck if some are missing. */

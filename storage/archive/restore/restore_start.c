@@ -119,7 +119,7 @@ static enum status load_full(struct restore *restore, const struct chain_reader 
         return status;
     }
     walk = chain_walk_open(&chain->catalog, chain->base);
-    status = restore_read_ahead(restore, &import.manifest, &walk, error);
+    status = restore_read_ahead(restore, &import.manifest, &walk, facts->index, error);
     chain_walk_close(&walk);
     if (status == STATUS_OK) {
         status = import_image(&import, directory, error);

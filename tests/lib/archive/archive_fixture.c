@@ -126,6 +126,15 @@ static void note(struct archive_fixture *f, uint64_t first_index, struct slice e
     journal_append(f->journal, &step);
 }
 
+void archive_fixture_execute(struct archive_fixture *f, const struct command *commands, unsigned n)
+{
+    f->state->now_ms += ARCHIVE_FIXTURE_ENTRY_MS;
+    atomic_store(&f->entry_ms, f->state->now_ms);
+    state_make_entry(f->state, commands, n);
+    state_execute_entry(f->state);
+    note(f, f->state->index, buffer_slice(&f->state->entry));
+}
+
 void archive_fixture_write(struct archive_fixture *f, unsigned i)
 {
     char value[512];

@@ -65,6 +65,9 @@ struct master_keys *archive_fixture_use_key(struct archive_fixture *f);
 void archive_fixture_go_on(struct archive_fixture *f, unsigned n);
 void archive_fixture_write(struct archive_fixture *f, unsigned i);
 
+/* Execute the @n @commands as one entry. */
+void archive_fixture_execute(struct archive_fixture *f, const struct command *commands, unsigned n);
+
 void archive_fixture_open_journal(struct archive_fixture *f);
 
 void archive_fixture_open_archiver(struct archive_fixture *f);

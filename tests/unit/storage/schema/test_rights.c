@@ -142,6 +142,52 @@ static void users_have_rights_that_tokens_cannot_have(void **state)
     assert_false(include_items("own:shop", RIGHT_READ, "a", "a"));
 }
 
+static void expect_restricted(const char *rights, const char *limit, const char *expected)
+{
+    struct buffer kept = BUFFER_EMPTY;
+    const bool is_less = rights_restrict(slice_of_string(rights), slice_of_string(limit), &kept);
+
+    buffer_append_byte(&kept, 0);
+    assert_string_equal((const char *)kept.data, expected);
+    assert_int_equal(is_less, strcmp(rights, expected) != 0);
+    buffer_close(&kept);
+}
+
+static void two_lists_have_the_weaker_right_in_the_smaller_extent(void **state)
+{
+    (void)state;
+    expect_restricted("write:shop monitor", "admin", "write:shop monitor");
+    expect_restricted("admin", "write:shop backup", "write:shop backup");
+    expect_restricted("admin", "", "");
+    expect_restricted("read", "write:shop", "read:shop");
+    expect_restricted("write:shop", "read write:shop2", "read:shop");
+    expect_restricted("write:shop read:shop", "read", "read:shop read:shop");
+    expect_restricted("monitor", "backup write", "");
+    expect_restricted("read:shop", "write:shop/items/a/", "read:shop/items/a/");
+    expect_restricted("write:s/items/a/", "write:s/items/a/b/ read:s/items/",
+                      "write:s/items/a/b/ read:s/items/a/");
+    expect_restricted("write:s/items/a/", "write:s/items/ab/ own:s", "");
+    expect_restricted("own:s write:s/items/{sub}/", "read:s", "read-own:s read:s/items/{sub}/");
+    expect_restricted("own:s", "write:s", "own:s");
+}
+
+static void what_two_lists_have_in_common_fits_into_a_list(void **state)
+{
+    struct buffer limit = BUFFER_EMPTY;
+    struct buffer kept = BUFFER_EMPTY;
+
+    (void)state;
+    for (unsigned i = 0; limit.size < RIGHTS_BYTES; i++) {
+        buffer_append_format(&limit, "read:n%u ", i);
+    }
+    assert_true(rights_restrict(slice_of_string("read"), buffer_slice(&limit), &kept));
+    assert_in_range(kept.size, RIGHTS_BYTES - 10, RIGHTS_BYTES);
+    assert_true(slice_starts_with(buffer_slice(&limit), buffer_slice(&kept)));
+    assert_int_equal(limit.data[kept.size], ' ');
+    buffer_close(&limit);
+    buffer_close(&kept);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -150,6 +196,8 @@ int main(void)
         cmocka_unit_test(a_right_can_be_for_some_items),
         cmocka_unit_test(the_users_id_stands_in_a_prefix),
         cmocka_unit_test(users_have_rights_that_tokens_cannot_have),
+        cmocka_unit_test(two_lists_have_the_weaker_right_in_the_smaller_extent),
+        cmocka_unit_test(what_two_lists_have_in_common_fits_into_a_list),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
