@@ -6,6 +6,7 @@
 #include "base/os/clock.h"
 #include "base/os/log.h"
 #include "storage/archive/archiver/archiver_private.h"
+#include "storage/archive/backup/encrypted.h"
 
 /* --- Incremental backups --- */
 
@@ -208,6 +209,23 @@ static enum status back_up(struct archiver *archiver, const struct archiver_turn
 
 /* --- One iteration of the archiver --- */
 
+/* Without a key, catalog_load() fails if the chain's last incremental backup is encrypted. But a
+ * chain may have only full backups, and a restored cluster begins a new one beside the old. */
+static enum status check_encryption(struct archiver *archiver, struct error *error)
+{
+    const struct catalog *catalog = &archiver->catalog;
+    const bool has_full = archiver_has_full(archiver);
+    enum status status;
+
+    if (archiver->options.keys != NULL || archiver->is_local || archiver->may_write_plain ||
+        (has_full && catalog->n_deltas + catalog->n_merged > 0)) {
+        return STATUS_OK;
+    }
+    status = encrypted_refuse(archiver->repository, has_full ? archiver->base : "", error);
+    archiver->may_write_plain = status == STATUS_OK;
+    return status;
+}
+
 static enum status check_chain(struct archiver *archiver, bool is_asked, struct error *error)
 {
     enum status status;
@@ -216,7 +234,7 @@ static enum status check_chain(struct archiver *archiver, bool is_asked, struct 
                  ? archiver_load_catalog(archiver, error)
                  : archiver_check_presence(archiver, is_asked, error);
     if (status == STATUS_OK) {
-        status = archiver_check_encryption(archiver, error);
+        status = check_encryption(archiver, error);
     }
     if (status == STATUS_OK) {
         status = archiver_link_parent(archiver, error);

@@ -1,9 +1,5 @@
-/* Keeps a node without an archive key from adding unencrypted backups to encrypted ones.
- *
- * catalog_load() already fails if the chain's last incremental backup is encrypted. This covers a
- * chain that has none: that of a restored cluster is new, and another may have only a full backup.
- * Manifests are never encrypted, and name the key. */
-#include "storage/archive/archiver/archiver_private.h"
+#include "storage/archive/backup/encrypted.h"
+
 #include "storage/archive/backup/full.h"
 
 static bool on_object(void *data, const struct repository_object *object)
@@ -55,23 +51,14 @@ static enum status check_manifests(struct repository *repository, const struct b
     return STATUS_OK;
 }
 
-enum status archiver_check_encryption(struct archiver *archiver, struct error *error)
+enum status encrypted_refuse(struct repository *repository, const char *prefix, struct error *error)
 {
-    const struct catalog *catalog = &archiver->catalog;
-    const bool has_full = archiver_has_full(archiver);
     struct buffer manifests = BUFFER_EMPTY;
-    enum status status;
+    enum status status = repository_list(repository, prefix, NULL, on_object, &manifests, error);
 
-    if (archiver->options.keys != NULL || archiver->is_local || archiver->may_write_plain ||
-        (has_full && catalog->n_deltas + catalog->n_merged > 0)) {
-        return STATUS_OK;
-    }
-    status = repository_list(archiver->repository, has_full ? archiver->base : "", NULL, on_object,
-                             &manifests, error);
     if (status == STATUS_OK) {
-        status = check_manifests(archiver->repository, &manifests, error);
+        status = check_manifests(repository, &manifests, error);
     }
     buffer_close(&manifests);
-    archiver->may_write_plain = status == STATUS_OK;
     return status;
 }
