@@ -273,6 +273,7 @@ unit_tests += \
 	tests/unit/api/data/test_transactions_api \
 	tests/unit/api/dispatch/test_compressed_events \
 	tests/unit/api/data/test_turn_costs \
+	tests/unit/api/data/test_user_ids_api \
 	tests/unit/api/dispatch/test_large_writes \
 	tests/unit/api/dispatch/test_random_requests \
 	tests/unit/api/dispatch/test_router \
@@ -371,6 +372,7 @@ tests_unit_api_dispatch_test_compressed_events_SOURCES = \
 tests_unit_api_dispatch_test_compressed_events_LDFLAGS = \
 	$(AM_LDFLAGS) -Wl,--wrap=ZSTD_decompressDCtx,--wrap=event_compressor_run
 tests_unit_api_data_test_turn_costs_SOURCES = tests/unit/api/data/test_turn_costs.c $(FAKE_NODE)
+tests_unit_api_data_test_user_ids_api_SOURCES = tests/unit/api/data/test_user_ids_api.c $(FAKE_NODE)
 tests_unit_api_dispatch_test_large_writes_SOURCES = tests/unit/api/dispatch/test_large_writes.c $(FAKE_NODE)
 tests_unit_api_dispatch_test_random_requests_SOURCES = \
 	tests/unit/api/dispatch/test_random_requests.c tests/lib/api/random_requests.c \

@@ -22,6 +22,7 @@
     X(EVENT_ID_REUSED, "event-id-reused", 409, "An event id is already used for another event")    \
     X(DRAFT_CONFLICT, "draft-conflict", 409, "The draft has a different number of parts")          \
     X(OWNED, "owned", 409, "The session is owned by another holder")                               \
+    X(OWNER_DIFFERS, "owner-differs", 409, "The id belongs to another user or agent")              \
     X(FENCED, "fenced", 409, "The epoch or fence is out of date")                                  \
     X(LEASE_LOST, "lease-lost", 409, "The lease has expired")                                      \
     X(BUSY, "busy", 409, "The task conflicts with another task")                                   \

@@ -56,6 +56,11 @@ static const char *const pages[PROBLEMS] = {
     [PROBLEM_OWNED] = "Another live instance owns the session. \"holder\" and \"address\" identify "
                       "it: send the client there. If that address does not respond, claim the "
                       "session again and pass \"epoch\" as \"takeover\".",
+    [PROBLEM_OWNER_DIFFERS] =
+        "The session has a different \"user_id\" than the request, or the id of the new task "
+        "\"task_id\" belongs to a task of another agent or user. Nothing was written. Use another "
+        "id. A session or task that users share must have no \"user_id\". To transfer a session, "
+        "change its \"user_id\" with PATCH.",
     [PROBLEM_FENCED] =
         "The epoch in the request is not the current one: another process has taken over, or the "
         "task's attempt has ended. For a task, \"reason\" gives the cause. Nothing was written. "

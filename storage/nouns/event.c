@@ -416,6 +416,10 @@ enum status execute_events_append(struct execution *execution, const struct oper
     if (status != STATUS_OK) {
         return status;
     }
+    if (operation->append.has_create &&
+        !session_admits_user(execution, &append.object, &operation->append.create, result)) {
+        return STATUS_OK;
+    }
     append.creates = append.object.presence != SESSION_PRESENT;
     if (append.creates) {
         if (append.object.presence == SESSION_DELETED || !operation->append.has_create) {

@@ -11,6 +11,7 @@
 #include "base/core/mutation.h"
 #include "storage/json/jsontext.h"
 #include "storage/nouns/operations.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/schema/old_levels.h"
 #include "storage/state/expiry.h"
@@ -227,6 +228,9 @@ enum status execute_item_put(struct execution *execution, const struct operation
     row.created_at_ms = found.is_live ? found.row.created_at_ms : execution->now_ms;
     if (item->user_id.kind == FIELD_SET) {
         row.user_id = item->user_id.value;
+    } else if (item->user_id.kind == FIELD_ABSENT && found.is_live &&
+               execution->feature_level >= FEATURE_LEVEL_KEPT_USER) {
+        row.user_id = found.row.user_id; /* The user's erasure must still find the item. */
     }
     return write_document(execution, &found, &row, false, result);
 }

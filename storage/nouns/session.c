@@ -5,6 +5,7 @@
 #include "storage/nouns/event.h"
 #include "storage/nouns/operations.h"
 #include "storage/nouns/session_index.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/schema/old_levels.h"
 #include "storage/state/expiry.h"
@@ -169,12 +170,16 @@ static struct slice text_or(const struct text_field *field, struct slice value)
     return field->kind == FIELD_SET ? field->value : value;
 }
 
-/* All fields, with their defaults for what is absent or null. */
+/* All fields, with their defaults for what is absent or null. An absent user_id is kept, so that
+ * the user's erasure still finds the session. */
 static void replace_fields(struct execution *execution, const struct session_fields *fields,
                            struct session_row *row)
 {
     row->agent_id = text_or(&fields->agent_id, slice_of(NULL, 0));
-    row->user_id = text_or(&fields->user_id, slice_of(NULL, 0));
+    if (fields->user_id.kind != FIELD_ABSENT ||
+        execution->feature_level < FEATURE_LEVEL_KEPT_USER) {
+        row->user_id = text_or(&fields->user_id, slice_of(NULL, 0));
+    }
     row->status = fields->status_kind == FIELD_SET ? fields->status : SESSION_ACTIVE;
     row->metadata = text_or(&fields->metadata, empty_object());
     row->state = text_or(&fields->state, empty_object());
@@ -401,6 +406,19 @@ bool session_may_write(const struct session_object *object,
     return session_meets(object, preconditions, result);
 }
 
+bool session_admits_user(const struct execution *execution, const struct session_object *object,
+                         const struct session_fields *fields, struct operation_result *result)
+{
+    if (execution->feature_level >= FEATURE_LEVEL_OWNER_CHECK &&
+        object->presence == SESSION_PRESENT && object->was.user_id.size > 0 &&
+        fields->user_id.kind == FIELD_SET &&
+        !slice_equals(fields->user_id.value, object->was.user_id)) {
+        result->outcome = OUTCOME_OWNER_DIFFERS;
+        return false;
+    }
+    return true;
+}
+
 /* Load the session that @operation is about, which has to be there and to meet the preconditions.
  * False: nothing is to be done, as *@status or @result says. */
 static bool load_for(struct execution *execution, const struct operation *operation,
@@ -468,7 +486,10 @@ enum status execute_session_put(struct execution *execution, const struct operat
         session_refuse_absent(&object, result);
         return STATUS_OK;
     }
-    if (!session_may_write(&object, &operation->preconditions, result)) {
+    /* The user is checked first: a caller may ignore or skip a failed If-None-Match, and would
+     * then go on to use the other user's session. */
+    if (!session_admits_user(execution, &object, &session->fields, result) ||
+        !session_may_write(&object, &operation->preconditions, result)) {
         return STATUS_OK;
     }
     is_new = object.presence != SESSION_PRESENT;

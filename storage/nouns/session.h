@@ -39,6 +39,11 @@ MUST_USE enum status session_load(struct execution *execution, struct slice id,
 void session_make(struct execution *execution, struct slice id, const struct session_fields *fields,
                   struct session_object *object);
 
+/* Returns false, with OUTCOME_OWNER_DIFFERS in @result, if @fields name one user and the session
+ * exists and has another. */
+bool session_admits_user(const struct execution *execution, const struct session_object *object,
+                         const struct session_fields *fields, struct operation_result *result);
+
 /* The document changes: new revision, and time and order of update. */
 void session_changed_document(struct execution *execution, struct session_row *row);
 /* The log changes: time and order of update. */

@@ -41,7 +41,7 @@
     X(28, READ_ONLY, 503, "read-only")                                                             \
     X(29, IMPORTING, 503, "importing")                                                             \
     X(30, IMPORT_CONFLICT, 409, "import-conflict") /* text: the detail */                          \
-    X(31, ERASED_SINCE, 409, "erased-since") /* number: how many; text: the first ids */           \
+    X(31, ERASED_SINCE, 409, "erased-since")       /* number: how many; text: the first ids */     \
     /* number: its line in the batch, 0 for the header; text: a sentence, the field first */       \
     X(32, INVALID_RECORD, 400, "invalid-field")                                                    \
     X(33, OLD_CURSOR, 400, "invalid-field")                                                        \
@@ -49,7 +49,8 @@
     X(35, STEPS_FULL, 409, "steps-full")                                                           \
     X(36, TASK_FINISHED, 409, "task-finished")                                                     \
     X(37, SIGNAL_EXISTS, 409, "signal-exists")                                                     \
-    X(38, WAIT_EXPIRED, 409, "wait-expired")
+    X(38, WAIT_EXPIRED, 409, "wait-expired")                                                       \
+    X(39, OWNER_DIFFERS, 409, "owner-differs") /* text: the id of the task; empty for a session */
 
 enum outcome {
 #define OUTCOME_ENUM(number, name, status, problem) OUTCOME_##name = (number),

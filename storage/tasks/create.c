@@ -1,12 +1,14 @@
 /* Creates the tasks of a request atomically, in two passes:
  *
- * 1. Write each task without queueing it. If its id exists, the existing task is returned. If its
- *    lane is busy, the new task may be rejected, or may replace the contents of a waiting task.
+ * 1. Write each task without queueing it. If its id exists, the existing task is returned, unless
+ *    it belongs to another agent or user. If its lane is busy, the new task may be rejected, or may
+ *    replace the contents of a waiting task.
  * 2. Queue the tasks once all exist, so that a task blocked by later ones does not start. If no
  *    new task has "blocks", pass 1 queues them directly, which saves a write.
  *
  * If any task is rejected, the state machine rolls back all writes. */
 #include "base/core/check.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/old_levels.h"
 #include "storage/schema/tasks/new_task.h"
 #include "storage/schema/tasks/result.h"
@@ -348,6 +350,17 @@ static enum status make(struct creation *creation, const struct agent_row *agent
     return status == STATUS_OK ? task_save(execution, NULL, &row) : status;
 }
 
+/* True if @given cannot be a repetition of the task @known, which has the same id. Payloads are not
+ * compared, because they often contain a time. */
+static bool has_other_owner(const struct execution *execution, const struct task_row *known,
+                            const struct new_task *given)
+{
+    return execution->feature_level >= FEATURE_LEVEL_OWNER_CHECK &&
+           (!slice_equals(known->agent_id, given->agent_id) ||
+            (known->user_id.size > 0 && given->user_id.size > 0 &&
+             !slice_equals(known->user_id, given->user_id)));
+}
+
 /* Create one task, and set *@id to the id of the new, existing or replaced task. */
 static enum status create(struct creation *creation, const struct new_task *given, struct slice *id)
 {
@@ -362,6 +375,10 @@ static enum status create(struct creation *creation, const struct new_task *give
         /* The old task is past its retention, so its id can be reused. */
         status = task_save(execution, &known, NULL);
         status = status == STATUS_OK ? STATUS_NOT_FOUND : status;
+    }
+    if (status == STATUS_OK && has_other_owner(execution, &known, given)) {
+        creation->result->outcome = OUTCOME_OWNER_DIFFERS;
+        creation->result->text = given->id;
     }
     if (status != STATUS_NOT_FOUND) {
         return status;
@@ -385,7 +402,7 @@ static enum status create(struct creation *creation, const struct new_task *give
 
 enum status life_create(struct execution *execution, const struct new_task *given)
 {
-    /* The result is ignored: if a busy lane rejects the task, it is simply not created. */
+    /* The result is ignored: if the lane is busy or the id is taken, the task is not created. */
     struct operation_result refusal = {0};
     struct creation creation = {
         .execution = execution,

@@ -430,7 +430,8 @@ const struct cli_command cli_session_commands[] = {
         .summary = "create a session",
         .text =
             "If you omit ID, the server generates one. If a session with this ID already exists, "
-            "its document is replaced and its log is kept, unless you specify --if-none-match.\n"
+            "its document is replaced and its log and user are kept, unless you specify "
+            "--if-none-match. A session of another user than --user is refused.\n"
             "\n"
             "Examples:\n"
             "  holdfast session create --agent support --user u7\n"

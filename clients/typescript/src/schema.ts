@@ -155,7 +155,7 @@ export interface components {
             truncate_after?: number | null;
             /** @description A merge patch for the session's state. */
             state_patch?: components["schemas"]["JsonObject"] | null;
-            /** @description Create the session if it does not exist. */
+            /** @description Create the session if it does not exist. If it exists with a different user_id, the request returns 409 owner-differs. */
             create?: components["schemas"]["SessionFields"] | null;
         };
         Archives: {
@@ -758,7 +758,7 @@ export interface components {
             temporary?: boolean;
         };
         NewTask: {
-            /** @description If the id exists, nothing is created. If omitted, the server generates one. */
+            /** @description If the id exists, nothing is created; if its task belongs to another agent or user, the request returns 409 owner-differs. If omitted, the server generates one. */
             id?: string | null;
             agent_id: string;
             type?: string | null;
@@ -887,7 +887,7 @@ export interface components {
             parts?: number;
             /** @description With unauthenticated and forbidden: the required right. */
             needs?: string;
-            /** @description With busy: the conflicting task. */
+            /** @description With busy: the conflicting task. With owner-differs: the id that another task has. */
             task_id?: string;
             /** @description With owned: the owner, as AGENT/INSTANCE. */
             holder?: string;
@@ -1463,7 +1463,7 @@ export interface components {
             type: string | null;
             message: string | null;
         };
-        /** @description A task of the session has changed. */
+        /** @description A task of the session has changed. The message of its error is null unless the error's type is Fail. */
         TaskFrame: {
             id: string;
             status: components["schemas"]["TaskStatus"];

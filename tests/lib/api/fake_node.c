@@ -33,10 +33,18 @@ static void open_drafts(struct node *node)
     drafts_init(node->drafts, &options, 1);
 }
 
-struct node *fake_node_new(void)
+void fake_node_raise(struct node *node, unsigned level)
+{
+    struct operation raise = {.kind = OPERATION_FEATURE_RAISE, .feature_level = (uint8_t)level};
+
+    (void)state_operate(node->state, &raise);
+    node->status.feature_level = (uint8_t)level;
+    state_commit(node->state);
+}
+
+struct node *fake_node_new_at(unsigned level)
 {
     struct node *node = memory_new_zeroed(1, sizeof(*node));
-    struct operation raise = {.kind = OPERATION_FEATURE_RAISE, .feature_level = FEATURE_LEVEL};
 
     node->state = state_new();
     queue_init(&node->submissions);
@@ -45,11 +53,13 @@ struct node *fake_node_new(void)
     open_drafts(node);
     node->rates = rates_new();
     machine_watch(node->state->machine, on_command, node->rates);
-    /* The first entry lays the foundation, and all programs of the cluster are like this one. */
-    (void)state_operate(node->state, &raise);
-    node->status.feature_level = FEATURE_LEVEL;
-    state_commit(node->state);
+    fake_node_raise(node, level); /* The first entry also writes the genesis. */
     return node;
+}
+
+struct node *fake_node_new(void)
+{
+    return fake_node_new_at(FEATURE_LEVEL);
 }
 
 static void close_spools(struct node *node)

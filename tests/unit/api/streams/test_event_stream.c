@@ -200,6 +200,37 @@ static void tasks_of_the_session_are_told(void **state)
     end(&follower);
 }
 
+static void only_the_message_of_a_fail_is_sent(void **state)
+{
+    static const struct {
+        const char *error;
+        const char *sent;
+    } cases[] = {
+        {"{\"type\":\"Error\",\"message\":\"hunter2\"}", "{\"type\":\"Error\",\"message\":null}"},
+        {"{\"message\":\"hunter2\"}", "{\"type\":null,\"message\":null}"},
+        {"{\"type\":\"Fail\",\"message\":\"sorry\"}", "{\"type\":\"Fail\",\"message\":\"sorry\"}"},
+    };
+    struct follower follower = follow(state);
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        char body[128];
+        char path[64];
+
+        (void)snprintf(body, sizeof body,
+                       "{\"tasks\":[{\"id\":\"t%zu\",\"agent_id\":\"a\",\"session_id\":\"s\"}]}",
+                       i);
+        (void)api_expect(follower.f, "POST", NS "/tasks", "", body, 201, NULL);
+        (void)snprintf(body, sizeof body, "{\"epoch\":0,\"retry\":false,\"error\":%s}",
+                       cases[i].error);
+        (void)snprintf(path, sizeof path, NS "/tasks/t%zu/fail", i);
+        (void)api_expect(follower.f, "POST", path, "", body, 200, cases[i].error + 1);
+        turn(&follower);
+        take_all(&follower);
+        assert_non_null(strstr((const char *)follower.client.task.data, cases[i].sent));
+    }
+    end(&follower);
+}
+
 /* A browser gives up on any other status. */
 static void without_a_leader_the_client_is_asked_to_return(void **state)
 {
@@ -375,6 +406,7 @@ int main(void)
         TEST(streams_are_counted_until_their_clients_leave),
         TEST(an_event_larger_than_a_piece_comes_whole),
         TEST(tasks_of_the_session_are_told),
+        TEST(only_the_message_of_a_fail_is_sent),
         TEST(without_a_leader_the_client_is_asked_to_return),
         TEST(what_can_never_be_streamed_is_refused),
         TEST(a_stream_ends_when_the_server_stops_or_the_session_is_deleted),

@@ -118,20 +118,23 @@ static void put_makes_and_then_replaces(void **state)
     assert_value(f, "a", "[ 2 ]");
 }
 
-static void put_without_a_ttl_or_a_user_clears_them(void **state)
+static void put_clears_an_omitted_ttl_and_below_level_8_the_user(void **state)
 {
     struct state_fixture *f = *state;
     struct operation operation = with_ttl(item_put("a", "1"), TTL);
     struct item_row row;
+    unsigned level;
 
     operation.item.user_id = (struct text_field){.kind = FIELD_SET, .value = slice_of_string("u")};
     operate(f, operation);
+    assert_int_equal(view_feature_level(state_view(f), &level), STATUS_OK);
+    state_view_end(f);
     operate(f, item_put("a", "2"));
 
     assert_int_equal(look(f, "a", &row, NULL), STATUS_OK);
     assert_int_equal(row.ttl_ms, 0);
     assert_int_equal(row.expires_at_ms, 0);
-    assert_int_equal(row.user_id.size, 0);
+    assert_int_equal(row.user_id.size, level >= FEATURE_LEVEL_KEPT_USER ? 1 : 0);
     assert_int_equal(state_count(f, KEY_DUE), 0);
 }
 
@@ -615,7 +618,7 @@ int main(void)
 #define TEST_OF_RAISING(name) cmocka_unit_test_setup_teardown(name, state_setup, state_teardown)
     const struct CMUnitTest tests[] = {
         TEST(put_makes_and_then_replaces),
-        TEST(put_without_a_ttl_or_a_user_clears_them),
+        TEST(put_clears_an_omitted_ttl_and_below_level_8_the_user),
         TEST(put_if_absent_makes_a_lock_once),
         TEST(put_with_a_tag_fails_on_another_revision_and_on_absence),
         TEST(patch_merges_and_renews_the_stored_ttl),

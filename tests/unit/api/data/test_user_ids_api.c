@@ -1,0 +1,329 @@
+/* What a write may do to a record of another user or agent, and which user the record keeps. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "tests/lib/api/api_fixture.h"
+
+#define CHAT    NS "/sessions/chat"
+#define CART    NS "/items/cart"
+#define TX      NS "/transactions"
+#define DIFFERS "/problems/owner-differs"
+
+#define OF_ADA    "\"user_id\":\"ada\""
+#define OF_BOB    "\"user_id\":\"bob\""
+#define OF_NOBODY "\"user_id\":null"
+
+#define QUESTION(user) "{\"events\":[{\"type\":\"q\",\"data\":1}],\"create\":{" user "}}"
+#define ORDER(members) "{\"id\":\"order\"," members "}"
+#define MAILER         "\"agent_id\":\"mailer\""
+#define SHIPPING       "\"agent_id\":\"shipping\""
+
+static void expect(struct api_fixture *f, const char *method, const char *target, const char *body,
+                   unsigned status, const char *text)
+{
+    (void)api_expect(f, method, target, "", body, status, text);
+}
+
+static void create_tasks(struct api_fixture *f, const char *tasks, unsigned status,
+                         const char *text)
+{
+    char body[512];
+
+    (void)snprintf(body, sizeof body, "{\"tasks\":[%s]}", tasks);
+    expect(f, "POST", NS "/tasks", body, status, text);
+}
+
+static void erase_ada(struct api_fixture *f)
+{
+    expect(f, "DELETE", NS "/users/ada", NULL, 202, NULL);
+    fake_node_pass(f->node, 1);
+}
+
+/* --- Another user's session --- */
+
+static void another_users_session_is_refused(void **state)
+{
+    struct api_fixture *f = *state;
+
+    expect(f, "POST", CHAT "/events", QUESTION(OF_ADA), 201, NULL);
+
+    expect(f, "POST", CHAT "/events", QUESTION(OF_BOB), 409, DIFFERS);
+    assert_null(strstr(reply_body(f->last), "ada"));
+    expect(f, "PUT", CHAT, "{" OF_BOB "}", 409, DIFFERS);
+    assert_null(strstr(reply_body(f->last), "ada"));
+
+    expect(f, "GET", CHAT, NULL, 200, OF_ADA);
+    expect(f, "GET", CHAT, NULL, 200, "\"event_count\":1,");
+}
+
+static void the_same_user_or_none_may_write(void **state)
+{
+    struct api_fixture *f = *state;
+
+    expect(f, "PUT", CHAT, "{" OF_ADA "}", 201, NULL);
+
+    expect(f, "PUT", CHAT, "{" OF_ADA "}", 200, NULL);
+    expect(f, "POST", CHAT "/events", QUESTION(OF_ADA), 201, NULL);
+    expect(f, "POST", CHAT "/events", QUESTION(""), 201, NULL);
+    expect(f, "POST", CHAT "/events", QUESTION(OF_NOBODY), 201, NULL);
+
+    expect(f, "GET", CHAT, NULL, 200, OF_ADA);
+}
+
+static void the_refusal_fails_the_whole_transaction(void **state)
+{
+    struct api_fixture *f = *state;
+
+    expect(f, "PUT", CHAT, "{" OF_ADA "}", 201, NULL);
+
+    expect(f, "POST", TX,
+           "{\"ops\":[{\"method\":\"PUT\",\"path\":\"items/cart\",\"body\":1},"
+           "{\"method\":\"POST\",\"path\":\"sessions/chat/events\",\"else\":\"skip\","
+           "\"body\":" QUESTION(OF_BOB) "}]}",
+           409, DIFFERS);
+
+    assert_non_null(strstr(reply_body(f->last), "\"op\":1"));
+    expect(f, "GET", CART, NULL, 404, NULL);
+}
+
+static void a_creation_that_may_be_skipped_still_checks_the_user(void **state)
+{
+    struct api_fixture *f = *state;
+
+    expect(f, "PUT", CHAT, "{" OF_ADA "}", 201, NULL);
+
+    expect(f, "POST", TX,
+           "{\"ops\":[{\"method\":\"PUT\",\"path\":\"sessions/chat\",\"else\":\"skip\","
+           "\"headers\":{\"If-None-Match\":\"*\"},\"body\":{" OF_BOB "}},"
+           "{\"method\":\"POST\",\"path\":\"sessions/chat/events\",\"body\":" QUESTION("") "}]}",
+           409, DIFFERS);
+}
+
+static void another_users_events_are_not_reported_as_duplicates(void **state)
+{
+#define EVENT "{\"events\":[{\"id\":\"e\",\"type\":\"q\",\"data\":1}],\"create\":{"
+    struct api_fixture *f = *state;
+
+    expect(f, "POST", CHAT "/events", EVENT OF_ADA "}}", 201, NULL);
+
+    expect(f, "POST", CHAT "/events", EVENT OF_BOB "}}", 409, DIFFERS);
+}
+
+static void an_expired_session_has_no_user(void **state)
+{
+    struct api_fixture *f = *state;
+
+    expect(f, "PUT", CHAT, "{\"ttl_ms\":1000," OF_ADA "}", 201, NULL);
+    expect(f, "PUT", CHAT "2", "{\"ttl_ms\":1000," OF_ADA "}", 201, NULL);
+    expect(f, "PUT", CART "?user_id=ada&ttl_ms=1000", "1", 201, NULL);
+    f->node->state->now_ms += 5000; /* Without maintenance, so the records are still stored. */
+
+    expect(f, "POST", CHAT "/events", QUESTION(OF_BOB), 201, "\"session_created\":true");
+    expect(f, "PUT", CHAT "2", "{}", 201, OF_NOBODY);
+    expect(f, "PUT", CART, "2", 201, OF_NOBODY);
+}
+
+/* The next two also run at level 7, because programs adapt before an upgrade. */
+static void a_session_without_a_user_is_shared(void **state)
+{
+    struct api_fixture *f = *state;
+
+    expect(f, "PUT", CHAT, "{}", 201, NULL);
+
+    expect(f, "POST", CHAT "/events", QUESTION(OF_ADA), 201, NULL);
+    expect(f, "POST", CHAT "/events", QUESTION(OF_BOB), 201, NULL);
+
+    expect(f, "GET", CHAT, NULL, 200, OF_NOBODY);
+}
+
+static void a_patch_transfers_a_session(void **state)
+{
+    struct api_fixture *f = *state;
+
+    expect(f, "PUT", CHAT, "{" OF_ADA "}", 201, NULL);
+
+    expect(f, "PATCH", CHAT, "{" OF_BOB "}", 200, OF_BOB);
+    expect(f, "POST", CHAT "/events", QUESTION(OF_BOB), 201, NULL);
+    expect(f, "PATCH", CHAT, "{" OF_NOBODY "}", 200, OF_NOBODY);
+    expect(f, "POST", CHAT "/events", QUESTION(OF_ADA), 201, NULL);
+}
+
+static void level_7_accepts_another_user(void **state)
+{
+    struct api_fixture *f = *state;
+
+    expect(f, "POST", CHAT "/events", QUESTION(OF_ADA), 201, NULL);
+
+    expect(f, "POST", CHAT "/events", QUESTION(OF_BOB), 201, NULL);
+    expect(f, "PUT", CHAT, "{" OF_BOB "}", 200, OF_BOB);
+}
+
+/* --- A PUT without user_id --- */
+
+static void update_without_user(struct api_fixture *f, const char *shown)
+{
+    expect(f, "PUT", CART "?user_id=ada", "3", 201, NULL);
+    expect(f, "PUT", CART, "4", 200, shown);
+    expect(f, "POST", CHAT "/events", QUESTION(OF_ADA), 201, NULL);
+    expect(f, "PUT", CHAT, "{\"metadata\":{\"title\":\"Health\"}}", 200, shown);
+}
+
+static void an_erasure_finds_updated_records(void **state)
+{
+    struct api_fixture *f = *state;
+
+    update_without_user(f, OF_ADA);
+    expect(f, "GET", NS "/sessions?user_id=ada", NULL, 200, "Health");
+
+    erase_ada(f);
+
+    expect(f, "GET", NS "/items", NULL, 200, "\"items\":[]");
+    expect(f, "GET", NS "/sessions", NULL, 200, "\"items\":[]");
+}
+
+static void a_put_transfers_an_item(void **state)
+{
+    struct api_fixture *f = *state;
+
+    expect(f, "PUT", CART "?user_id=ada", "3", 201, NULL);
+
+    expect(f, "PUT", CART "?user_id=bob", "4", 200, OF_BOB);
+}
+
+static void a_user_can_be_removed_on_purpose(void **state)
+{
+    struct api_fixture *f = *state;
+
+    expect(f, "PUT", CART "?user_id=ada", "3", 201, NULL);
+    expect(f, "PUT", CHAT, "{" OF_ADA "}", 201, NULL);
+
+    expect(f, "PUT", CHAT, "{" OF_NOBODY "}", 200, OF_NOBODY);
+    expect(f, "POST", TX,
+           "{\"ops\":[{\"method\":\"DELETE\",\"path\":\"items/cart\"},"
+           "{\"method\":\"PUT\",\"path\":\"items/cart\",\"body\":4}]}",
+           200, OF_NOBODY);
+    erase_ada(f);
+
+    expect(f, "GET", CART, NULL, 200, "4");
+    expect(f, "GET", CHAT, NULL, 200, NULL);
+}
+
+static void level_7_removes_an_omitted_user(void **state)
+{
+    update_without_user(*state, OF_NOBODY);
+}
+
+/* --- The id of another agent's or user's task --- */
+
+static void a_task_id_of_another_agent_or_user_is_refused(void **state)
+{
+    struct api_fixture *f = *state;
+
+    create_tasks(f, ORDER(MAILER "," OF_ADA), 201, NULL);
+
+    create_tasks(f, ORDER(SHIPPING "," OF_ADA), 409, DIFFERS);
+    create_tasks(f, ORDER(MAILER "," OF_BOB), 409, DIFFERS);
+
+    assert_non_null(strstr(reply_body(f->last), "\"task_id\":\"order\""));
+    assert_null(strstr(reply_body(f->last), "ada"));
+}
+
+static void a_repeated_task_is_a_duplicate(void **state)
+{
+    struct api_fixture *f = *state;
+
+    create_tasks(f, ORDER(MAILER "," OF_ADA) ",{\"id\":\"shared\"," MAILER "}", 201, NULL);
+
+    create_tasks(f, ORDER(MAILER "," OF_ADA ",\"payload\":2"), 200, "\"duplicate\":true");
+    create_tasks(f, ORDER(MAILER), 200, "\"duplicate\":true");
+    create_tasks(f, "{\"id\":\"shared\"," MAILER "," OF_BOB "}", 200, "\"duplicate\":true");
+}
+
+static void a_refused_id_creates_none_of_the_tasks(void **state)
+{
+    struct api_fixture *f = *state;
+
+    create_tasks(f, ORDER(MAILER) "," ORDER(SHIPPING), 409, DIFFERS);
+
+    expect(f, "GET", NS "/tasks", NULL, 200, "\"items\":[]");
+}
+
+static void a_child_cannot_take_another_agents_id(void **state)
+{
+    struct api_fixture *f = *state;
+
+    create_tasks(f, ORDER(MAILER) ",{\"id\":\"parent\"," SHIPPING "}", 201, NULL);
+
+    create_tasks(f, ORDER(SHIPPING ",\"parent\":\"parent\""), 409, DIFFERS);
+}
+
+static void an_id_past_its_retention_is_free_for_another_agent(void **state)
+{
+    struct api_fixture *f = *state;
+
+    /* A task with a session stays for its followers after its retention has ended. */
+    create_tasks(f, ORDER(MAILER ",\"session_id\":\"chat\",\"retention_ms\":0"), 201, NULL);
+    expect(f, "POST", NS "/tasks/order/cancel", "{}", 200, NULL);
+    expect(f, "GET", NS "/tasks/order", NULL, 200, MAILER);
+
+    create_tasks(f, ORDER(SHIPPING), 201, SHIPPING);
+}
+
+static void level_7_returns_the_other_task(void **state)
+{
+    struct api_fixture *f = *state;
+
+    create_tasks(f, ORDER(MAILER "," OF_ADA), 201, NULL);
+
+    create_tasks(f, ORDER(SHIPPING), 200, MAILER);
+    create_tasks(f, ORDER(MAILER "," OF_BOB), 200, OF_ADA);
+}
+
+static int setup_level_7(void **state)
+{
+    return api_setup_at(state, 7);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
+#define TEST_7(test)                                                                               \
+    {                                                                                              \
+#test "_at_level_7", test, setup_level_7, api_teardown, NULL                               \
+    }
+#define ONLY_7(name) cmocka_unit_test_setup_teardown(name, setup_level_7, api_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(another_users_session_is_refused),
+        TEST(the_same_user_or_none_may_write),
+        TEST(the_refusal_fails_the_whole_transaction),
+        TEST(a_creation_that_may_be_skipped_still_checks_the_user),
+        TEST(another_users_events_are_not_reported_as_duplicates),
+        TEST(an_expired_session_has_no_user),
+        TEST(a_session_without_a_user_is_shared),
+        TEST_7(a_session_without_a_user_is_shared),
+        TEST(a_patch_transfers_a_session),
+        TEST_7(a_patch_transfers_a_session),
+        ONLY_7(level_7_accepts_another_user),
+        TEST(an_erasure_finds_updated_records),
+        TEST(a_put_transfers_an_item),
+        TEST(a_user_can_be_removed_on_purpose),
+        TEST_7(a_user_can_be_removed_on_purpose),
+        ONLY_7(level_7_removes_an_omitted_user),
+        TEST(a_task_id_of_another_agent_or_user_is_refused),
+        TEST(a_repeated_task_is_a_duplicate),
+        TEST_7(a_repeated_task_is_a_duplicate),
+        TEST(a_refused_id_creates_none_of_the_tasks),
+        TEST(a_child_cannot_take_another_agents_id),
+        TEST(an_id_past_its_retention_is_free_for_another_agent),
+        ONLY_7(level_7_returns_the_other_task),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
