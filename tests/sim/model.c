@@ -227,9 +227,11 @@ static unsigned encode_append(struct command *command, const struct request *req
     append->truncate_after = append->has_truncate_after ? request->truncate : 0;
     append->has_create = true;
     append->create.agent_id =
-        (struct text_field){.kind = FIELD_SET, .value = slice_of_string("agent")};
-    append->create.user_id =
         (struct text_field){.kind = FIELD_SET, .value = slice_of_string(label)};
+    if (request->has_user) {
+        append->create.user_id = (struct text_field){
+            .kind = FIELD_SET, .value = command->operations[0].preconditions.session_user};
+    }
     if (request->compresses) {
         (void)event_compressor_run(&compressor, command, &frames); /* Small events stay plain. */
     }
@@ -346,7 +348,7 @@ uint64_t model_op_number(const struct command *command)
         operation->kind >= OPERATION_MEMBER_ADD) {
         return UINT64_MAX;
     }
-    label = operation->kind == OPERATION_EVENTS_APPEND   ? operation->append.create.user_id.value
+    label = operation->kind == OPERATION_EVENTS_APPEND   ? operation->append.create.agent_id.value
             : operation->kind == OPERATION_SESSION_PATCH ? operation->session.fields.user_id.value
                                                          : operation->item.user_id.value;
     CHECK(label.size > 3 && label.size < 32);
@@ -443,17 +445,19 @@ static void execute_gift(const struct comparison *c, const struct command *comma
     expect_outcome(c, session->exists ? OUTCOME_OK : OUTCOME_NOT_FOUND);
     if (session->exists) {
         expect_new_revision(c);
+        session->has_user = true;
         session->user = model_op_number(command);
     }
 }
 
-static void execute_append(const struct comparison *c, const struct command *command)
+static void execute_append(const struct comparison *c)
 {
     struct model_session *session = &c->model->sessions[c->request->target];
     struct request *request = c->request;
     struct append_row row;
 
-    if (request->has_user && session->exists && session->user != request->user) {
+    if (request->has_user && session->exists &&
+        (!session->has_user || session->user != request->user)) {
         expect_outcome(c, OUTCOME_FORBIDDEN);
         return;
     }
@@ -482,7 +486,10 @@ static void execute_append(const struct comparison *c, const struct command *com
                request->target, request->n_events, row.first_seq, row.last_seq, session->next_seq);
     SIM_EXPECT(c->sim, row.session_created == !session->exists, "session %u is made again",
                request->target);
-    session->user = session->exists ? session->user : model_op_number(command);
+    if (!session->exists && request->has_user) {
+        session->has_user = true;
+        session->user = request->user;
+    }
     session->exists = true;
     session->next_seq = row.last_seq + 1;
     request->first_seq = row.first_seq;
@@ -513,7 +520,7 @@ void model_execute(struct model *model, struct sim *sim, struct request *request
         return;
     }
     if (request->kind == REQUEST_APPEND) {
-        execute_append(&c, command);
+        execute_append(&c);
     } else if (request->kind == REQUEST_GIVE) {
         execute_gift(&c, command);
     } else {

@@ -35,7 +35,7 @@ struct request {
     bool has_epoch;    /* APPEND: it has a precondition on the epoch. */
     bool has_user;     /* APPEND: the session has to be the user's, or new. */
     bool compresses;   /* APPEND: in this try. */
-    uint64_t user;     /* The number of the try that made him, or gave him the session. */
+    uint64_t user;     /* The number of the try that gave the session to this user, or 0. */
     uint64_t ttl_ms;   /* 0: none. */
     uint64_t tag;      /* REQUEST_PUT_IF_MATCH. */
     uint64_t truncate; /* APPEND: rewind to it first; UINT64_MAX: no. */
@@ -68,6 +68,7 @@ struct model_item {
 
 struct model_session {
     bool exists;
+    bool has_user;
     uint64_t user; /* As in a request. */
     uint64_t next_seq;
     unsigned n_requests;
