@@ -94,6 +94,47 @@ static enum status parse_words(struct cron_parser *parser, const struct slice wo
     return STATUS_OK;
 }
 
+/* Returns the value of cron.shift_reason for the @n words of an expression. */
+static const char *find_shift(const struct slice *words, size_t n, bool is_wrapped)
+{
+    bool has_question_mark = false;
+
+    for (size_t i = 0; n > 5 && i < n; i++) {
+        /* People copy this form from block comments, which a step without the space would end. */
+        if (i > 0 && slice_equals_string(words[i - 1], "*") && words[i].data[0] == '/') {
+            return "the space in \"* /\" splits one field into two, and shifts the other fields; "
+                   "remove the space, or write \"* */\" if you mean two fields";
+        }
+        has_question_mark = has_question_mark || slice_equals_string(words[i], "?");
+    }
+    if (is_wrapped && n == 6 && !has_question_mark && slice_equals_string(words[5], "*")) {
+        return "without a ? in one of its day fields, cron(...) begins with seconds instead of "
+               "minutes; add the ?, as in cron(0 9 * * ? *), or omit cron() if you mean seconds";
+    }
+    return NULL;
+}
+
+/* Warn of shifted fields, or else of a "*" as the @first word that makes the schedule run in
+ * bursts, as in "* 9 * * *". */
+static void warn_of_frequency(const struct cron_parser *parser, struct slice first,
+                              bool has_seconds)
+{
+    const uint64_t all_minutes = (UINT64_C(1) << 60) - 1;
+    const uint32_t all_hours = (UINT32_C(1) << 24) - 1;
+    const struct cron *cron = parser->cron;
+
+    if (cron->shift_reason != NULL) {
+        buffer_append_format(parser->warnings, "%s\n", cron->shift_reason);
+    } else if (slice_equals_string(first, "*") &&
+               (has_seconds ? cron->minutes != all_minutes : cron->hours != all_hours)) {
+        buffer_append_format(parser->warnings,
+                             "the first field is *, so the schedule runs every %s; write 0 to run "
+                             "once, or 0-59 if you mean all 60 times\n",
+                             has_seconds ? "second of each matching minute"
+                                         : "minute of each matching hour");
+    }
+}
+
 static enum status parse_fields(struct cron_parser *parser, struct slice text)
 {
     struct slice words[CRON_FIELDS] = {
@@ -126,6 +167,10 @@ static enum status parse_fields(struct cron_parser *parser, struct slice text)
                          "cron has both a day of the month and a day of the week; with more than "
                          "five fields, some programs require both to match and others either: set "
                          "one to *, or write a day such as mon#1");
+    }
+    parser->cron->shift_reason = find_shift(given, n, parser->is_wrapped);
+    if (status == STATUS_OK && parser->warnings != NULL) {
+        warn_of_frequency(parser, given[0], has_seconds);
     }
     return status;
 }
@@ -195,7 +240,7 @@ static enum status parse(struct cron_parser *parser, struct slice text)
     if (unwrap(&text, "rate(")) {
         return cron_parse_interval(parser, text);
     }
-    (void)unwrap(&text, "cron("); /* The wrapper is optional. */
+    parser->is_wrapped = unwrap(&text, "cron(");
     if (text.size == 0 || text.data[0] != '@') {
         return parse_fields(parser, text);
     }

@@ -40,6 +40,9 @@ struct cron {
     /* The interval ends with a number that has no unit and is ignored, as in "1h30". Only stored
      * and imported schedules may have this form; refuse a new one with CRON_UNIT_MISSING. */
     bool lacks_unit;
+    /* NULL, or a static message that says why the words are not in the fields that their author
+     * meant. Only stored and imported schedules may have such a form; refuse a new one. */
+    const char *shift_reason;
 };
 
 #define CRON_UNIT_MISSING                                                                          \

@@ -26,6 +26,7 @@ struct cron_parser {
     enum cron_numbering numbering;
     bool has_weekday_number;
     struct buffer *warnings; /* May be NULL. */
+    bool is_wrapped;         /* The expression is inside EventBridge's "cron(...)". */
     struct error *error;     /* May be NULL. */
 };
 

@@ -15,6 +15,7 @@
 #include "storage/tasks/agent.h"
 #include "storage/tasks/life.h"
 #include "storage/tasks/operations.h"
+#include "storage/tasks/run_id.h"
 #include "storage/tasks/steps/children.h"
 
 struct creation {
@@ -24,6 +25,7 @@ struct creation {
     uint32_t nth;             /* Index of the task being created. */
     uint32_t n_created;
     bool has_blockers; /* One of the new tasks blocks another. */
+    bool is_scheduled; /* The task is a schedule's run. */
     /* The parent of the most recent consecutive new tasks, and their number. save_parent() adds
      * them to the parent's row in one write. */
     struct slice parent;
@@ -175,13 +177,33 @@ static enum status take_description(struct execution *execution, const struct ne
                : status;
 }
 
-/* Replace the contents of the lane's newest task with those of @given, if can_stand_in() allows. */
-static enum status replace(struct execution *execution, uint64_t agent, struct slice newest,
+/* Set *@id to the task that @given may replace, or to an empty slice. On entry, it is the lane's
+ * newest task. A schedule's run looks past that task, or two schedules in one lane would take turns
+ * at being the newest, and their tasks would pile up. */
+static enum status find_replaceable(const struct creation *creation, const struct new_task *given,
+                                    struct slice *id)
+{
+    const struct execution *execution = creation->execution;
+
+    if (execution->feature_level < FEATURE_LEVEL_SCHEDULE_LANES) {
+        return STATUS_OK;
+    }
+    if (creation->is_scheduled) {
+        return run_id_find_previous(execution->txn, execution->ns.id, given->id, id);
+    }
+    if (run_id_matches(*id)) {
+        *id = slice_of(NULL, 0);
+    }
+    return STATUS_OK;
+}
+
+/* Replace the contents of the task @id with those of @given, if can_stand_in() allows. */
+static enum status replace(struct execution *execution, uint64_t agent, struct slice id,
                            const struct new_task *given, bool *replaced)
 {
     struct task_row was;
     struct task_row row;
-    enum status status = task_read(execution->txn, execution->ns.id, newest, &was);
+    enum status status = task_read(execution->txn, execution->ns.id, id, &was);
 
     if (status == STATUS_NOT_FOUND) {
         return STATUS_OK;
@@ -211,6 +233,7 @@ static enum status meet_lane(struct creation *creation, uint64_t agent,
     struct execution *execution = creation->execution;
     bool replaced = false;
     struct lane_row lane;
+    struct slice target;
     enum status status;
 
     if (given->lane.size == 0 || given->when_busy == WHEN_BUSY_QUEUE) {
@@ -230,10 +253,14 @@ static enum status meet_lane(struct creation *creation, uint64_t agent,
         refuse_busy(creation->result, lane.newest);
         return status;
     }
+    target = lane.newest;
     if (status == STATUS_OK) {
-        status = replace(execution, agent, lane.newest, given, &replaced);
+        status = find_replaceable(creation, given, &target);
     }
-    *stand_in = replaced ? lane.newest : slice_of(NULL, 0);
+    if (status == STATUS_OK && target.size > 0) {
+        status = replace(execution, agent, target, given, &replaced);
+    }
+    *stand_in = replaced ? target : slice_of(NULL, 0);
     return status;
 }
 
@@ -400,13 +427,14 @@ static enum status create(struct creation *creation, const struct new_task *give
                : status;
 }
 
-enum status life_create(struct execution *execution, const struct new_task *given)
+enum status life_create_scheduled(struct execution *execution, const struct new_task *given)
 {
     /* The result is ignored: if the lane is busy or the id is taken, the task is not created. */
     struct operation_result refusal = {0};
     struct creation creation = {
         .execution = execution,
         .result = &refusal,
+        .is_scheduled = true,
         .first_object_id = txn_state(execution->txn)->next_object_id,
     };
     struct slice id;

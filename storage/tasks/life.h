@@ -37,9 +37,10 @@ void life_set_priority(struct task_row *row, uint64_t priority);
 /* Assign a new epoch, so the last holder can no longer resume or end the task. Does not save. */
 void life_end_epoch(const struct execution *execution, struct task_row *row);
 
-/* Create the task @given, whose "blocks" must be empty. Creates no task if the id exists or the
- * lane rejects it. */
-MUST_USE enum status life_create(struct execution *execution, const struct new_task *given);
+/* Create the task @given for a schedule's run. Its id must come from run_id_append(), and its
+ * "blocks" must be empty. Creates no task if the id exists or the lane rejects it. */
+MUST_USE enum status life_create_scheduled(struct execution *execution,
+                                           const struct new_task *given);
 
 /* Start a new attempt on the instance @id, whose registration has @epoch. */
 MUST_USE enum status life_start(struct execution *execution, struct slice id, uint64_t epoch,

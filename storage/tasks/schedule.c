@@ -1,14 +1,13 @@
 #include "storage/tasks/schedule.h"
 
-#include <inttypes.h>
-
-#include "base/text/calendar.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/schema/old_levels.h"
 #include "storage/state/change.h"
 #include "storage/state/expiry.h"
 #include "storage/tasks/life.h"
 #include "storage/tasks/operations.h"
+#include "storage/tasks/run_id.h"
 
 #define UTC "UTC"
 
@@ -20,6 +19,21 @@ enum status schedule_read(struct txn *txn, uint64_t namespace_id, struct slice i
     enum status status = txn_get(txn, key_slice(&key), &payload);
 
     return status == STATUS_OK ? schedule_row_decode(payload, row) : status;
+}
+
+void schedule_resolve_lane(struct schedule_row *row, unsigned feature_level, struct buffer *encoded)
+{
+    struct new_task task;
+
+    /* A corrupt task stays as it is, and is reported where it is used. */
+    if (feature_level < FEATURE_LEVEL_SCHEDULE_LANES ||
+        new_task_decode(row->task, &task) != STATUS_OK || task.session_id.size == 0 ||
+        !slice_equals(task.lane, row->id)) {
+        return;
+    }
+    task.lane = task.session_id;
+    new_task_encode(&task, encoded);
+    row->task = buffer_slice(encoded);
 }
 
 /* --- Writing --- */
@@ -58,7 +72,6 @@ static uint64_t bytes_of(const struct schedule_row *row)
     return row->id.size + row->task.size;
 }
 
-/* Leaves the encoded row in execution->row. */
 static enum status save(struct execution *execution, const struct schedule_row *was,
                         const struct schedule_row *now, enum change_action action)
 {
@@ -104,6 +117,17 @@ static bool has_same_timing(const struct schedule_row *a, const struct schedule_
            a->is_paused == b->is_paused;
 }
 
+/* Encode @row in execution->row as clients see it. */
+static void encode_shown(struct execution *execution, struct schedule_row row)
+{
+    struct buffer task = BUFFER_EMPTY;
+
+    schedule_resolve_lane(&row, execution->feature_level, &task);
+    buffer_clear(&execution->row);
+    schedule_row_encode(&row, &execution->row);
+    buffer_close(&task);
+}
+
 /* Apply the fields set in @given to @row, and save the schedule. */
 static enum status save_given(struct execution *execution, const struct schedule_operation *given,
                               const struct schedule_row *was, struct schedule_row *row,
@@ -122,6 +146,7 @@ static enum status save_given(struct execution *execution, const struct schedule
     row->is_parked = false;
     row->revision = execution->revision;
     status = save(execution, is_new ? NULL : was, row, CHANGE_PUT);
+    encode_shown(execution, *row);
     result->outcome = is_new ? OUTCOME_CREATED : OUTCOME_OK;
     result->etag = row->revision;
     result->row_kind = ROW_SCHEDULE;
@@ -275,25 +300,25 @@ enum status schedule_unpark(struct execution *execution, uint64_t namespace_id, 
 
 /* --- Running due schedules --- */
 
-/* Create the task for the run at @run_ms. Its id has the form ID@2026-01-31T09:00:00Z, so a run
- * that is proposed repeatedly still creates only one task. */
-static enum status create_task(struct execution *execution, const struct schedule_row *row,
+/* Create the task for the run at @run_ms. Its id contains that time, so a run that is proposed
+ * repeatedly still creates only one task. */
+static enum status create_task(struct execution *execution, struct schedule_row row,
                                uint64_t run_ms)
 {
-    struct calendar_time time = calendar_split((int64_t)(run_ms / 1000));
+    struct buffer encoded = BUFFER_EMPTY;
     struct buffer id = BUFFER_EMPTY;
     struct new_task task;
-    enum status status = new_task_decode(row->task, &task);
+    enum status status;
 
-    if (status != STATUS_OK) {
-        return status;
+    schedule_resolve_lane(&row, execution->feature_level, &encoded);
+    status = new_task_decode(row.task, &task);
+    if (status == STATUS_OK) {
+        run_id_append(&id, row.id, run_ms);
+        task.id = buffer_slice(&id);
+        status = life_create_scheduled(execution, &task);
     }
-    buffer_append_slice(&id, row->id);
-    buffer_append_format(&id, "@%" PRId64 "-%02u-%02uT%02u:%02u:%02uZ", time.year, time.month,
-                         time.day, time.hour, time.minute, time.second);
-    task.id = buffer_slice(&id);
-    status = life_create(execution, &task);
     buffer_close(&id);
+    buffer_close(&encoded);
     return status;
 }
 
@@ -330,7 +355,7 @@ static enum status run(struct execution *execution, const struct schedule_run *r
     row.next_at_ms = run->next_ms;
     row.last_at_ms = run->run_ms != 0 ? run->run_ms : was.last_at_ms;
     status = save(execution, &was, &row, CHANGE_TOUCH);
-    return status == STATUS_OK && run->run_ms != 0 ? create_task(execution, &row, run->run_ms)
+    return status == STATUS_OK && run->run_ms != 0 ? create_task(execution, row, run->run_ms)
                                                    : status;
 }
 

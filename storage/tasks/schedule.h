@@ -12,6 +12,12 @@
 MUST_USE enum status schedule_read(struct txn *txn, uint64_t namespace_id, struct slice id,
                                    struct schedule_row *row);
 
+/* Give row->task the lane that its tasks get at @feature_level. A stored lane that equals the
+ * schedule's id is the default, and stands for the task's session if it has one. If the lane
+ * changes, row->task borrows from the empty buffer @encoded. Callable from any thread. */
+void schedule_resolve_lane(struct schedule_row *row, unsigned feature_level,
+                           struct buffer *encoded);
+
 /* Remove a schedule of a deleted namespace; see noun.h. */
 MUST_USE enum status schedule_abandon(struct execution *execution, uint64_t namespace_id,
                                       struct slice id, uint32_t *budget);

@@ -1126,7 +1126,7 @@ export interface components {
          */
         ScheduleFields: {
             /**
-             * @description A cron expression, or @every and a duration. Each number of the duration needs a unit: @every 1h30 is refused with 400. A stored or imported schedule with such a duration keeps its interval, and has a warning.
+             * @description A cron expression, or @every and a duration. Each number of the duration needs a unit: @every 1h30 is refused with 400. A stored or imported schedule with such a duration keeps its interval, and has a warning. The same holds for a space between * and / among more than five fields, and for cron(...) with six fields that ends with * and has no ?.
              * @example 0 9 * * mon-fri
              * @example @every 90s
              */
@@ -1147,7 +1147,7 @@ export interface components {
         /** @description Omitted fields are unchanged. task is replaced, not merged. */
         SchedulePatch: {
             /**
-             * @description A cron expression, or @every and a duration. Each number of the duration needs a unit: @every 1h30 is refused with 400. A stored or imported schedule with such a duration keeps its interval, and has a warning.
+             * @description A cron expression, or @every and a duration. Each number of the duration needs a unit: @every 1h30 is refused with 400. A stored or imported schedule with such a duration keeps its interval, and has a warning. The same holds for a space between * and / among more than five fields, and for cron(...) with six fields that ends with * and has no ?.
              * @example 0 9 * * mon-fri
              * @example @every 90s
              */
@@ -1183,7 +1183,7 @@ export interface components {
             payload?: unknown;
             session_id?: string | null;
             user_id?: string | null;
-            /** @description If omitted, the lane is the schedule's id; null means no lane. */
+            /** @description If omitted or equal to the schedule's id, the lane is the session_id, or else the schedule's id; null means no lane. */
             lane?: string | null;
             /** @description How many of the lane's tasks can run concurrently. Default: 1. */
             parallel?: number | null;

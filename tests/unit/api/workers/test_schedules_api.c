@@ -115,6 +115,60 @@ static void a_new_interval_needs_a_unit_for_each_number(void **state)
     api_refuses(f, "PATCH", SCHEDULE, "", "{\"cron\":\"@every 1h30\"}", "invalid-field", "/cron");
 }
 
+static void a_new_expression_with_shifted_fields_is_refused(void **state)
+{
+    struct api_fixture *f = *state;
+
+    expect_put(f, "\"cron\":\"30 * /2 * * *\"", 400, "remove the space");
+    expect_put(f, "\"cron\":\"TZ=UTC cron(30 6 1 * * *)\"", 400, "add the ?");
+    expect_put(f, "\"cron\":\"cron(30 6 1 * ? *)\"", 201, "T06:30:00.000Z");
+    api_refuses(f, "PATCH", SCHEDULE, "", "{\"cron\":\"* /5 * * * *\"}", "invalid-field", "/cron");
+}
+
+static void a_stored_expression_with_shifted_fields_runs_and_has_a_warning(void **state)
+{
+    struct api_fixture *f = *state;
+    struct operation stored = {
+        .kind = OPERATION_SCHEDULE_PATCH,
+        .schedule = {.id = slice_of_string("report"), .cron = slice_of_string("30 * /2 * * *")}};
+
+    expect_put(f, "\"cron\":\"@daily\"", 201, NULL);
+    fake_node_operate(f->node, &stored);
+
+    (void)api_expect(f, "GET", SCHEDULE, "", NULL, 200, ":30.000Z\",\"last_at\"");
+    (void)api_expect(f, "PATCH", SCHEDULE, "", "{\"paused\":true}", 200,
+                     "\"warnings\":[\"the space in");
+}
+
+/* Each response with the row shows @lane. */
+static void expect_lane(struct api_fixture *f, const char *lane)
+{
+    char text[64];
+
+    (void)snprintf(text, sizeof text, "\"lane\":%s,", lane);
+    (void)api_expect(f, "GET", SCHEDULE, "", NULL, 200, text);
+    (void)api_expect(f, "GET", NS "/schedules", "", NULL, 200, text);
+    (void)api_expect(f, "PATCH", SCHEDULE, "", "{\"paused\":true}", 200, text);
+}
+
+static void the_row_shows_the_sessions_lane_from_level_8_on(void **state)
+{
+#define IN_CHAT "{\"cron\":\"@daily\",\"task\":{\"agent_id\":\"a\",\"session_id\":\"chat\""
+    struct api_fixture *f = *state;
+
+    (void)api_expect(f, "PUT", SCHEDULE, "", IN_CHAT "}}", 201, "\"lane\":\"report\"");
+    expect_lane(f, "\"report\"");
+
+    fake_node_raise(f->node, FEATURE_LEVEL_SCHEDULE_LANES);
+
+    expect_lane(f, "\"chat\"");
+    (void)api_expect(f, "PUT", SCHEDULE, "", IN_CHAT "}}", 200, "\"lane\":\"chat\"");
+    (void)api_expect(f, "PUT", SCHEDULE, "", IN_CHAT ",\"lane\":\"own\"}}", 200, NULL);
+    expect_lane(f, "\"own\"");
+    (void)api_expect(f, "PUT", SCHEDULE, "", IN_CHAT ",\"lane\":null}}", 200, NULL);
+    expect_lane(f, "null");
+}
+
 static void a_write_that_the_level_does_not_allow_names_the_cause(void **state)
 {
     struct api_fixture *f = *state;
@@ -135,6 +189,11 @@ static void a_write_that_the_level_does_not_allow_names_the_cause(void **state)
     expect_put(f, "\"cron\":\"@daily\"", 503, "upgrade the remaining members, such as n2");
 }
 
+static int setup_level_7(void **state)
+{
+    return api_setup_at(state, 7);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
 
 int main(void)
@@ -147,6 +206,10 @@ int main(void)
         TEST(the_row_has_warnings),
         TEST(a_time_zone_is_stored_in_its_usual_spelling),
         TEST(a_new_interval_needs_a_unit_for_each_number),
+        TEST(a_new_expression_with_shifted_fields_is_refused),
+        TEST(a_stored_expression_with_shifted_fields_runs_and_has_a_warning),
+        cmocka_unit_test_setup_teardown(the_row_shows_the_sessions_lane_from_level_8_on,
+                                        setup_level_7, api_teardown),
         TEST(a_write_that_the_level_does_not_allow_names_the_cause),
     };
 

@@ -361,6 +361,16 @@ static void surprising_expressions_get_warnings(void **state)
         {"0 */5 * * *", "not equal"},
         {"@every 1h30", "the 30 at the end"},
         {"0 9 ? * 2 *", "1 is Sunday"},
+        {"* /5 * * * *", "remove the space"},
+        {"cron(0 3 * * * *)", "add the ?"},
+        {"* */5 * * * *", "every second of each matching minute"},
+        {"* 9 * * *", "every minute of each matching hour"},
+        {"* 9 * * ? *", "every minute of each matching hour"},
+        {"* * * * *", NULL},
+        {"* * * * * *", NULL},
+        {"* */1 * * *", NULL},
+        {"0-59 9 * * *", NULL},
+        {"0 * 9 * * *", NULL},
         {"*/60 */24 */2 */3 *", NULL},
         {"5/15 9-17/3 * * 1-5", NULL},
         {"0 9 ? * mon *", NULL},
@@ -378,6 +388,24 @@ static void surprising_expressions_get_warnings(void **state)
             fail_msg("%s: %s", cases[i][0], (const char *)lines.data);
         }
         buffer_close(&lines);
+    }
+}
+
+static void shifted_fields_are_recognized(void **state)
+{
+    static const char *const shifted[] = {"* /5 * * * *", "0 * /2 * * *", "0 * /5 * * * *",
+                                          "cron(0 3 * * * *)", "cron(0/15 * * * * *)"};
+    static const char *const meant[] = {
+        "30 /2 * * *",       "* /2 * * *",        "30 0 /2 * * *",
+        "0 * */2 * * *",     "0 3 * * * *",       "cron(0 3 * * *)",
+        "cron(0 3 * * ? *)", "cron(0 0 9 ? * *)", "cron(0 3 * * * 2030)"};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof shifted / sizeof *shifted; i++) {
+        assert_non_null(parse(shifted[i]).shift_reason);
+    }
+    for (size_t i = 0; i < sizeof meant / sizeof *meant; i++) {
+        assert_null(parse(meant[i]).shift_reason);
     }
 }
 
@@ -447,6 +475,7 @@ int main(void)
         cmocka_unit_test(h_spreads_schedules_by_their_names),
         cmocka_unit_test(a_refusal_names_its_cause),
         cmocka_unit_test(surprising_expressions_get_warnings),
+        cmocka_unit_test(shifted_fields_are_recognized),
         cmocka_unit_test(zones_may_have_any_case_or_be_offsets),
     };
 
