@@ -405,6 +405,174 @@ static void by_default_all_nodes_may_go_back(void **state)
     f->load->passed = true;
 }
 
+/* --- Stored schedules --- */
+
+#define DEFAULT "/v1/namespaces/default"
+
+static json_t *call(const struct cluster_node *node, unsigned status, const char *method,
+                    const char *target, const char *body)
+{
+    struct http_client client = cluster_client(node);
+    struct answer answer = {0};
+    json_t *received;
+
+    expect(&answer, &client, status, method, target, NULL, body);
+    received = json_incref(answer.body);
+    answer_close(&answer);
+    http_client_close(&client);
+    return received;
+}
+
+/* A schedule for each second. Its agent has the same name, and no worker. */
+static void put_schedule(const struct cluster_node *node, const char *id, const char *members)
+{
+    char target[96];
+    char body[256];
+
+    (void)snprintf(target, sizeof target, DEFAULT "/schedules/%s", id);
+    (void)snprintf(body, sizeof body, "{\"cron\":\"* * * * * *\",\"task\":{\"agent_id\":\"%s\"%s}}",
+                   id, members);
+    json_decref(call(node, 201, "PUT", target, body));
+}
+
+/* The agent's tasks, oldest first, at "items". */
+static json_t *tasks_of(const struct cluster_node *node, const char *agent_id)
+{
+    char target[128];
+    json_t *page;
+
+    (void)snprintf(target, sizeof target, DEFAULT "/tasks?agent_id=%s&order=asc&values&limit=500",
+                   agent_id);
+    page = call(node, 200, "GET", target, NULL);
+    assert_true(json_is_null(json_object_get(page, "next_cursor")));
+    return page;
+}
+
+static const char *text_at(const json_t *value, const char *path)
+{
+    const char *text = json_string_value(value_at(value, path));
+
+    assert_non_null(text);
+    return text;
+}
+
+struct awaited_runs {
+    const struct cluster_node *node;
+    size_t n_runs;
+};
+
+static size_t count_runs(const struct cluster_node *node)
+{
+    json_t *page = tasks_of(node, "each");
+    size_t n_runs = json_array_size(json_object_get(page, "items"));
+
+    json_decref(page);
+    return n_runs;
+}
+
+static bool has_runs(void *data)
+{
+    const struct awaited_runs *awaited = data;
+
+    return count_runs(awaited->node) >= awaited->n_runs;
+}
+
+static void await_two_runs(const struct cluster_node *node)
+{
+    struct awaited_runs awaited = {node, count_runs(node) + 2};
+
+    assert_true(await_condition(has_runs, &awaited));
+}
+
+static const char *time_of_run(const json_t *tasks, size_t index)
+{
+    return strchr(text_at(json_array_get(tasks, index), "id"), '@');
+}
+
+/* The schedule "each" has one task for every run of "laneless", and has changed its lane once. The
+ * clock cannot tell which runs to expect, because times that pass without a leader are skipped. */
+static void assert_each_run_has_one_task(const struct cluster_node *node)
+{
+    json_t *pages[2];
+    const json_t *tasks;
+    const json_t *expected;
+    const char *lane = "each";
+    size_t first = 0;
+
+    pages[0] = tasks_of(node, "each");
+    pages[1] = tasks_of(node, "laneless"); /* It began earlier, and is read later. */
+    tasks = json_object_get(pages[0], "items");
+    expected = json_object_get(pages[1], "items");
+    while (strcmp(time_of_run(expected, first), time_of_run(tasks, 0)) != 0) {
+        first++;
+    }
+    assert_string_equal(text_at(json_array_get(tasks, 0), "lane"), lane);
+    for (size_t i = 0; i < json_array_size(tasks); i++) {
+        const char *found = text_at(json_array_get(tasks, i), "lane");
+
+        assert_string_equal(time_of_run(tasks, i), time_of_run(expected, first + i));
+        lane = strcmp(found, "chat") == 0 ? "chat" : lane;
+        assert_string_equal(found, lane);
+    }
+    assert_string_equal(lane, "chat");
+    json_decref(pages[0]);
+    json_decref(pages[1]);
+}
+
+/* @expected has LANE:PAYLOAD and a space for each of the agent's tasks. */
+static void assert_tasks(const struct cluster_node *node, const char *agent_id,
+                         const char *expected)
+{
+    json_t *page = tasks_of(node, agent_id);
+    struct buffer found = BUFFER_EMPTY;
+    const json_t *task;
+    size_t i;
+
+    json_array_foreach(json_object_get(page, "items"), i, task)
+    {
+        buffer_append_format(&found, "%s:%s ", text_at(task, "lane"), text_at(task, "payload"));
+    }
+    buffer_append_byte(&found, 0);
+    assert_string_equal((const char *)found.data, expected);
+    buffer_close(&found);
+    json_decref(page);
+}
+
+static void stored_schedules_lose_and_double_no_run(void **state)
+{
+    struct fixture *f = *state;
+    struct cluster_node *nodes;
+
+    need_released_programs();
+    nodes = f->load->cluster.nodes;
+    json_decref(call(&nodes[0], 201, "POST", DEFAULT "/tasks",
+                     "{\"tasks\":[{\"agent_id\":\"remind\",\"session_id\":\"chat\","
+                     "\"payload\":\"question\"}]}"));
+    put_schedule(&nodes[0], "remind", ",\"payload\":\"run\",\"session_id\":\"chat\"");
+    put_schedule(&nodes[0], "apart",
+                 ",\"payload\":\"run\",\"session_id\":\"chat\",\"lane\":\"own\"");
+    put_schedule(&nodes[0], "plain", ",\"payload\":\"run\"");
+    put_schedule(&nodes[0], "laneless", ",\"lane\":null");
+    put_schedule(&nodes[0], "each", ",\"session_id\":\"chat\",\"when_busy\":\"queue\"");
+    under_load_begin(f->load);
+
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        await_two_runs(&nodes[i]);
+        assert_tasks(&nodes[i], "remind", "chat:question remind:run ");
+        under_load_install(f->load, i, NULL);
+    }
+    expect_level(&f->load->cluster, FEATURE_LEVEL);
+    await_two_runs(&nodes[0]);
+
+    assert_each_run_has_one_task(&nodes[0]);
+    /* The task that waits in the old lane is not replaced by the first one in the new lane. */
+    assert_tasks(&nodes[0], "remind", "chat:question remind:run chat:run ");
+    assert_tasks(&nodes[0], "apart", "own:run ");
+    assert_tasks(&nodes[0], "plain", "plain:run ");
+    under_load_verify(f->load);
+    f->load->passed = true;
+}
+
 /* --- Archive and snapshot --- */
 
 struct awaited {
@@ -603,6 +771,7 @@ int main(void)
         TEST(both_versions_keep_equal_states_at_the_base_level),
         TEST(nodes_are_upgraded_one_by_one_and_may_go_back_until_the_level_rises),
         TEST(by_default_all_nodes_may_go_back),
+        TEST(stored_schedules_lose_and_double_no_run),
         TEST(it_is_encrypted_and_closed_while_clients_write),
         TEST(its_snapshot_and_its_archive_are_restored),
     };
