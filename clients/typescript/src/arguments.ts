@@ -113,6 +113,18 @@ export function object(shape: Shape, required: readonly string[] = []): Rule {
   }
 }
 
+/** Like `object`, but an undefined `user_id` or `session_id` is refused, because it would select every user's rows. */
+export function filters(shape: Shape): Rule {
+  const check = object(shape)
+  return (value, name) => {
+    check(value, name)
+    const given = value as Record<string, unknown>
+    const unset = ['user_id', 'session_id'].find((member) => member in given && given[member] === undefined)
+    if (unset === undefined) return
+    throw new InvalidArgument(`${name}.${unset}`, "is undefined; to get every user's data, leave the member out")
+  }
+}
+
 /** Finds what JSON.stringify() would lose or refuse: where it is, and what it is. */
 function findLoss(value: unknown, depth: number): [string, string] | undefined {
   if (typeof value === 'number') return Number.isFinite(value) ? undefined : ['', `is ${value}`]

@@ -85,7 +85,7 @@ export function followSession<Data, Part>(
 }
 
 export function followChanges(cluster: Cluster, options: ChangeOptions): AsyncGenerator<ChangeFrame, void> {
-  is.object({ prefix: is.text, agent_id: is.label, user_id: is.label, after: is.integer(), signal: is.signal })(
+  is.filters({ prefix: is.text, agent_id: is.label, user_id: is.label, after: is.integer(), signal: is.signal })(
     options,
     'options',
   )

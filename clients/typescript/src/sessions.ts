@@ -45,7 +45,7 @@ export interface EventFilters extends ListOptions {
   before_seq?: number
 }
 
-const checkFilters = is.object({
+const checkFilters = is.filters({
   agent_id: is.label,
   user_id: is.label,
   status: is.oneOf('active', 'paused', 'closed'),
@@ -70,7 +70,7 @@ export class Sessions {
     return bodyOf(this.#scope, write('POST', 'sessions', fields), options)
   }
 
-  /** Creates the session, or replaces its document. The log stays. */
+  /** Creates the session, or replaces its document. The log stays, and so does the owner unless `user_id` is null. */
   async put(
     id: SessionId,
     fields: SessionFields = {},

@@ -52,7 +52,7 @@ export interface DecideOptions extends CallOptions {
   effects?: (tx: Transaction, task: Task) => unknown
 }
 
-const checkFilters = is.object({
+const checkFilters = is.filters({
   agent_id: is.id,
   session_id: is.id,
   user_id: is.label,

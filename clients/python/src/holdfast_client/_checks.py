@@ -193,3 +193,11 @@ SESSION_CONDITIONS: Shape = {**CONDITIONS, "session_epoch": integer()}
 
 def keywords(given: Mapping[str, Any], *shapes: Shape, required: Collection[str] = ()) -> None:
     fields({name: each for shape in shapes for name, each in shape.items()}, required)(given, "")
+
+
+def filters(given: Mapping[str, Any], *shapes: Shape) -> None:
+    """Like `keywords`, but refuses a `user_id` or `session_id` of None, which would match all."""
+    keywords(given, *shapes)
+    for name in ("user_id", "session_id"):
+        if name in given and given[name] is None:
+            raise InvalidArgument(name, "is None; to get every user's data, leave the argument out")

@@ -68,7 +68,7 @@ class AsyncClient:
 
     def changes(self, **filters: Unpack[opt.ChangeFilters]) -> AsyncGenerator[ChangeFrame]:
         """Yields the namespace's change feed, until the caller stops iterating."""
-        check.keywords(filters, FILTERS)
+        check.filters(filters, FILTERS)
         return follow(self._scope.cluster, with_query("changes", filters), CHANGE_FRAMES)
 
     async def request(self, method: str, path: str, **options: Unpack[opt.RequestOptions]) -> Reply:

@@ -21,7 +21,7 @@ class AsyncRows(Generic[Row]):
         filters: check.Shape,
         is_wanted: Callable[[Row], bool] | None = None,
     ) -> None:
-        check.keywords(options, filters, check.LIST)
+        check.filters(options, filters, check.LIST)
         self._scope = scope
         self._path = path
         self._kind = kind

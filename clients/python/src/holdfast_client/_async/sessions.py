@@ -48,7 +48,10 @@ class AsyncSessions:
         return await self._write("POST", "sessions", fields)
 
     async def put(self, id: str | None, **fields: Unpack[opt.SessionWrite]) -> SessionRow:
-        """Creates the session, or replaces its document. Its events are kept."""
+        """Creates the session, or replaces its document. Its events are kept.
+
+        Without the argument `user_id`, the owner is kept too. None removes the owner.
+        """
         return await self._write("PUT", _path_of(id), fields, check.SESSION_CONDITIONS)
 
     async def get(self, id: str | None, **options: Unpack[opt.ReadOptions]) -> Session | None:

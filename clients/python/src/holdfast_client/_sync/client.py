@@ -69,7 +69,7 @@ class Client:
 
     def changes(self, **filters: Unpack[opt.ChangeFilters]) -> Generator[ChangeFrame]:
         """Yields the namespace's change feed, until the caller stops iterating."""
-        check.keywords(filters, FILTERS)
+        check.filters(filters, FILTERS)
         return follow(self._scope.cluster, with_query("changes", filters), CHANGE_FRAMES)
 
     def request(self, method: str, path: str, **options: Unpack[opt.RequestOptions]) -> Reply:

@@ -47,7 +47,10 @@ class Sessions:
         return self._write("POST", "sessions", fields)
 
     def put(self, id: str | None, **fields: Unpack[opt.SessionWrite]) -> SessionRow:
-        """Creates the session, or replaces its document. Its events are kept."""
+        """Creates the session, or replaces its document. Its events are kept.
+
+        Without the argument `user_id`, the owner is kept too. None removes the owner.
+        """
         return self._write("PUT", _path_of(id), fields, check.SESSION_CONDITIONS)
 
     def get(self, id: str | None, **options: Unpack[opt.ReadOptions]) -> Session | None:
