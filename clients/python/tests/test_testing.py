@@ -1,12 +1,13 @@
 """The helper for applications' tests, and the commands that install the clients."""
 
+import asyncio
 import os
 import re
 from pathlib import Path
 
 import pytest
 
-from holdfast_client import Holdfast, NotFound
+from holdfast_client import Holdfast, InvalidArgument, NotFound
 from holdfast_client.testing import temporary_namespace
 
 TOP = Path(__file__).parents[3]
@@ -29,6 +30,26 @@ def test_a_namespace_is_empty_and_lasts_for_its_block(monkeypatch):
         with pytest.raises(NotFound):
             hf.items.get("n")
     assert os.environ == before
+
+
+def test_a_client_from_before_a_test_does_not_reach_its_cluster(cluster, monkeypatch):
+    monkeypatch.setenv("HOLDFAST_ENDPOINTS", cluster.endpoints[0])
+    imported, explicit = Holdfast(), Holdfast(cluster.endpoints)
+    requests = [
+        lambda: imported.items.add("n", 1),
+        lambda: asyncio.run(imported.as_async().items.add("n", 1)),
+        lambda: next(imported.changes()),
+        lambda: imported.worker("a", print).run(),
+    ]
+
+    with temporary_namespace():
+        with temporary_namespace():
+            pass  # The end of an inner block changes nothing.
+        for request in requests:
+            with pytest.raises(InvalidArgument, match=f"{cluster.endpoints[0]} during a test"):
+                request()
+        assert explicit.items.add("n", 1) == 1
+    assert imported.items.add("n", 1) == 2
 
 
 @pytest.mark.parametrize(

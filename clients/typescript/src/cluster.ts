@@ -29,6 +29,7 @@ export class Cluster {
   readonly aroundRequest: HoldfastOptions['aroundRequest']
   readonly aroundHandler: HoldfastOptions['aroundHandler']
   readonly #onError: HoldfastOptions['onError']
+  readonly #guard: ((endpoint: string) => void) | undefined
   readonly #failures = new FailureLog()
   /** The index of the endpoint at which calls begin. */
   current: number
@@ -41,6 +42,7 @@ export class Cluster {
     const options = platform.withDefaults(given)
     const { token } = options
     this.endpoints = endpointsOf(options)
+    this.#guard = given.endpoints === undefined ? platform.guardDefaults?.() : undefined
     this.namespace = options.namespace ?? 'default'
     this.consistency = options.consistency ?? 'linearizable'
     this.deadline_ms = options.deadline_ms ?? 30_000
@@ -64,6 +66,7 @@ export class Cluster {
   checkEndpoints(): void {
     if (this.endpoints.length === 0)
       throw new InvalidArgument('options.endpoints', 'is a path, which works only in a browser; use a URL here')
+    this.#guard?.(this.endpoints[this.current] as string)
   }
 
   /** Reports a problem that must not go unnoticed, so it is printed if there is no `onError`. */

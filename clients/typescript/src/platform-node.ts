@@ -7,6 +7,7 @@ import { setImmediate } from 'node:timers/promises'
 
 import type { Rule } from './arguments.js'
 import { InvalidArgument, messageOf } from './errors.js'
+import { guardAgainstTests } from './open-tests.js'
 import { checkNamespace, checkToken, type Platform } from './settings.js'
 import { nodeTransport } from './transport-node.js'
 import { fetchTransport } from './transport.js'
@@ -59,6 +60,7 @@ export const platform: Platform = {
   mostRequests: 256,
   stepContext: new AsyncLocalStorage(),
   hashing: { sha256: () => createHash('sha256'), areEqual: (a, b) => Buffer.compare(a, b) === 0 },
+  guardDefaults: guardAgainstTests,
   withDefaults: (given) => ({
     ...given,
     endpoints: given.endpoints ?? endpointsOfVariable('HOLDFAST_ENDPOINTS') ?? endpointsOfVariable('HOLDFAST_ENDPOINT'),

@@ -58,6 +58,8 @@ export interface Platform {
     sha256(): Hash
     areEqual(a: Uint8Array, b: Uint8Array): boolean
   }
+  /** For a client without the option `endpoints`. The result is called before each request, and may refuse it. */
+  guardDefaults?: () => (endpoint: string) => void
   /** Adds what the environment says. */
   withDefaults(options: HoldfastOptions): HoldfastOptions
 }

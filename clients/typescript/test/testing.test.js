@@ -2,12 +2,13 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
+import { createRequire } from 'node:module'
 import { test } from 'node:test'
 
-import { NotFound } from 'holdfast-client'
+import { Holdfast, NotFound } from 'holdfast-client'
 import { createTestClient, withHoldfast } from 'holdfast-client/testing'
 
-import { until } from './lib/cluster.js'
+import { Cluster, until } from './lib/cluster.js'
 import { PACKAGE } from './lib/project.js'
 
 for (const name of ['ENDPOINTS', 'NAMESPACE', 'TOKEN', 'CA']) process.env[`HOLDFAST_${name}`] = '/not valid'
@@ -42,3 +43,28 @@ test(
     assert.equal(await hf.items.add('n', 1), 2)
   }),
 )
+
+test("during a test, no client reaches the environment's usual cluster", async (t) => {
+  const before = { ...process.env }
+  t.after(() => Object.assign(process.env, before))
+  Object.assign(process.env, { HOLDFAST_NAMESPACE: '', HOLDFAST_TOKEN: '', HOLDFAST_CA: '' })
+  const { endpoints } = await Cluster.start({ size: 1 })
+  process.env.HOLDFAST_ENDPOINTS = endpoints[0]
+  const [imported, explicit] = [new Holdfast(), new Holdfast({ endpoints })]
+  const refusal = { name: 'InvalidArgument', message: new RegExp(`${endpoints[0]} during a test`) }
+
+  await withHoldfast(async (hf) => {
+    await (await createTestClient()).close() // The end of another test changes nothing.
+    const otherCopy = createRequire(import.meta.url)('holdfast-client')
+    for (const client of [imported, new Holdfast(), new otherCopy.Holdfast()]) {
+      await assert.rejects(client.items.add('n', 1), refusal)
+      await assert.rejects(client.changes().next(), refusal)
+      assert.throws(() => client.worker('a', () => {}), refusal)
+    }
+    assert.equal(await explicit.items.add('n', 1), 1)
+    Object.assign(process.env, hf.env)
+    assert.deepEqual([await new Holdfast().items.add('n', 5), await hf.items.add('n', 1)], [5, 6])
+    await assert.rejects(imported.items.add('n', 1), refusal)
+  })()
+  assert.equal(await imported.items.add('n', 1), 2)
+})

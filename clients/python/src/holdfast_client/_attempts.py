@@ -91,6 +91,7 @@ def parse_retry_after(text: str) -> float | None:
 
 class Attempts:
     def __init__(self, cluster: Cluster, operation: Operation, key: str | None = None) -> None:
+        cluster.check_use()
         self.cluster = cluster
         self.method = operation.method
         self.path = target_of(cluster, operation.path).partition("?")[0]

@@ -22,6 +22,9 @@ if TYPE_CHECKING:
 
 _system_trust = functools.cache(ssl.create_default_context)
 
+open_tests: set[str] = set()
+"""The namespace of each open block of `temporary_namespace`."""
+
 
 class Cluster:
     def __init__(
@@ -44,6 +47,7 @@ class Cluster:
         ca = settings.variable("HOLDFAST_CA") if ca is None else ca
         token = settings.variable("HOLDFAST_TOKEN") if token is None else token
         self.endpoints = settings.endpoints_of(endpoints, ca is not None)
+        self._is_barred_from_tests = endpoints is None and not open_tests
         self.namespace = settings.namespace_of(namespace)
         self.base = f"/v1/namespaces/{self.namespace}/"
         self.authorize = settings.authorizer_of(token)
@@ -79,6 +83,15 @@ class Cluster:
             trust.set_alpn_protocols(["http/1.1"])
         self.sync_pools = Pools(trust)
         self.async_pools = AsyncPools(trust)
+
+    def check_use(self) -> None:
+        """Raises during a test if the endpoints are those of the environment outside all tests."""
+        if open_tests and self._is_barred_from_tests:
+            raise InvalidArgument(
+                "endpoints",
+                f"is missing, so this client would use {self.endpoints[self.current]} during a "
+                "test: create the client during the test, or pass endpoints",
+            )
 
 
 @dataclass(frozen=True)

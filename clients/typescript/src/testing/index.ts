@@ -5,6 +5,7 @@ import * as is from '../arguments.js'
 import { Client } from '../client.js'
 import { Cluster } from '../cluster.js'
 import { InvalidArgument, NotFound, messageOf } from '../errors.js'
+import { openTests } from '../open-tests.js'
 import { endpointsOfVariable, platform, variable } from '../platform-node.js'
 import type { Handler } from '../run.js'
 import { checkOptions, checkToken, type HoldfastOptions } from '../settings.js'
@@ -49,7 +50,7 @@ class TestClient extends Client {
 
   /** Deletes the namespace, which ends its streams and stops its workers. */
   close(): Promise<void> {
-    return (this.#closing ??= this.#close())
+    return (this.#closing ??= this.#close().finally(() => openTests().delete(this.env)))
   }
 
   async #close(): Promise<void> {
@@ -88,6 +89,7 @@ export async function createTestClient(options: TestOptions = {}): Promise<TestC
       { cause },
     )
   }
+  openTests().add(hf.env)
   return hf
 }
 

@@ -7,6 +7,7 @@ from contextlib import contextmanager, suppress
 from typing import Any
 
 from .._client import Holdfast
+from .._cluster import open_tests
 from .._errors import HoldfastError, InvalidArgument, NotFound
 from .._settings import endpoints_of, variable
 from ._dev_node import DevNode
@@ -45,12 +46,22 @@ def _environment(values: dict[str, str]) -> Iterator[None]:
 
 
 @contextmanager
+def _open_test(name: str) -> Iterator[None]:
+    open_tests.add(name)
+    try:
+        yield
+    finally:
+        open_tests.remove(name)
+
+
+@contextmanager
 def temporary_namespace(**options: Any) -> Iterator[Holdfast]:
     """Yields a client for an empty namespace, and deletes the namespace afterwards.
 
     The options are those of `Holdfast`. Without `endpoints`, those in HOLDFAST_TEST_ENDPOINTS are
     used, or else `holdfastd --dev` is started. Within the block, the environment variables make
     `Holdfast()` use the same namespace, so blocks must not run concurrently in one process.
+    A client that took its endpoints from the environment before the block raises on each request.
     """
     __tracebackhide__ = True  # pytest would print the options, with the token.
     if "namespace" in options:
@@ -58,7 +69,7 @@ def temporary_namespace(**options: Any) -> Iterator[Holdfast]:
     name = f"test-{uuid.uuid4()}"
     path = f"/v1/namespaces/{name}"
     variables = _server_variables(options) | {"HOLDFAST_NAMESPACE": name}
-    with _environment(variables):
+    with _environment(variables), _open_test(name):
         client = Holdfast(namespace=name, **options)
         try:
             client.request("PUT", path, body={}, idempotency_key=None)
