@@ -129,6 +129,12 @@ export function isRefusal(error: unknown): boolean {
 export const isInvalidRequest = (error: unknown): boolean =>
   error instanceof HoldfastError && [400, 413, 414].includes(error.status ?? 0)
 
+export const OWNER_DIFFERS = 'owner-differs'
+
+/** Running a handler again would not help: its write is invalid, or names the id of another user or agent. */
+export const isNeverStored = (error: unknown): boolean =>
+  isInvalidRequest(error) || (error instanceof Conflict && error.type === OWNER_DIFFERS)
+
 /** Turns the absence of the resource into undefined. */
 export async function unlessAbsent<T>(call: Promise<T>): Promise<T | undefined> {
   try {

@@ -9,7 +9,7 @@ import type { Client } from './client.js'
 import type { Cluster, Scope } from './cluster.js'
 import type { Completions } from './completions.js'
 import { Draft, type DraftOptions } from './draft.js'
-import { Fenced, HoldfastError, InvalidArgument, isInvalidRequest } from './errors.js'
+import { Fenced, HoldfastError, InvalidArgument, isInvalidRequest, isNeverStored } from './errors.js'
 import { runInside } from './hooks.js'
 import { repeatable, write, type Operation } from './operation.js'
 import { OUTAGE_TYPE, readWaitingTime, waitAfter, type OutageWait } from './outages.js'
@@ -386,7 +386,7 @@ export class Run {
       if (effects.length > 0 || isCancelled) await this.#context.completions.send([...effects, end])
       else await this.#context.complete(this, end)
     } catch (error) {
-      if (isInvalidRequest(error)) this.#unstorable = { error }
+      if (isNeverStored(error)) this.#unstorable = { error }
       throw error
     }
   }

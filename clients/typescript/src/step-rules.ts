@@ -1,6 +1,6 @@
 // What a handler may pass to a step, how long a failed step backs off, and the errors for misuse.
 import * as is from './arguments.js'
-import { isInvalidRequest, messageOf, type HoldfastError } from './errors.js'
+import { isNeverStored, messageOf, type HoldfastError } from './errors.js'
 import { Fail } from './task-errors.js'
 import type { StepRecord, Task } from './types.js'
 
@@ -46,5 +46,5 @@ export function failureAfterRefusal(label: string, error: unknown): unknown {
   const message = `${label} cannot be stored (${messageOf(error)})`
   if (type === 'steps-full') return misuse(`${message}: continue the work in a new task`, error)
   if (status === 413) return misuse(`${message}: store large data elsewhere, and return a reference to it`, error)
-  return isInvalidRequest(error) ? misuse(`${message}: correct the invalid value`, error) : error
+  return isNeverStored(error) ? misuse(`${message}: correct the invalid value`, error) : error
 }

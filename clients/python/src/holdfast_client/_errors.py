@@ -110,6 +110,14 @@ def is_absence(error: BaseException) -> bool:
     return error.type not in (None, "namespace-not-found")
 
 
+OWNER_DIFFERS = "owner-differs"
+
+
+def is_never_stored(error: HoldfastError) -> bool:
+    """True if a handler's write is invalid, or names the id of another user or agent."""
+    return error.status in (400, 413, 414) or error.type == OWNER_DIFFERS
+
+
 def is_refusal(error: HoldfastError) -> bool:
     """True for a 4xx error that a retry cannot fix."""
     return 400 <= (error.status or 0) < 500 and error.status not in (408, 429)

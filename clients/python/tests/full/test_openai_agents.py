@@ -17,8 +17,9 @@ from agents import Session as SessionProtocol
 from openai.types.responses import ResponseOutputMessage, ResponseOutputText
 
 from cluster import PATIENCE_S, rounds, until
-from holdfast_client import HoldfastError, InvalidArgument, new_id
+from holdfast_client import Conflict, HoldfastError, InvalidArgument, new_id
 from holdfast_client.openai_agents import HoldfastSession
+from steps_lib import ended, working
 
 PACKAGE = Path(__file__).parents[2]
 set_tracing_disabled(True)
@@ -267,3 +268,27 @@ def test_the_code_of_the_page_runs_and_has_correct_types(cluster, hf, tmp_path):
     command = [sys.executable, "-m", "mypy", "--strict", "page.py"]
     checked = subprocess.run(command, env=environment, cwd=tmp_path, capture_output=True, text=True)
     assert checked.returncode == 0, checked.stdout
+
+
+@pytest.mark.parametrize("method", ["get_items", "pop_item", "clear_session"])
+async def test_another_users_session_is_neither_read_nor_changed(hf, method):
+    id, shared = new_id(), new_id()
+    early = HoldfastSession(hf, id, user_id="bob")
+    assert await early.get_items() == []
+    await HoldfastSession(hf, id, user_id="ada").add_items([item("secret")])
+
+    with pytest.raises(Conflict) as refusal:
+        await getattr(early, method)()
+    assert (refusal.value.status, refusal.value.type) == (409, "owner-differs")
+
+    async def handle(task):
+        return await getattr(HoldfastSession.of(task), method)()
+
+    task = hf.tasks.create(id, session_id=id, user_id="bob", max_attempts=1)
+    with working(hf, handle, id):
+        assert "belongs to another user" in ended(hf, task.id).error.message
+    for user_id in "ada", None:
+        assert await HoldfastSession(hf, id, user_id=user_id).get_items() == [item("secret")]
+
+    await HoldfastSession(hf, shared).add_items([item("hello")])
+    assert await HoldfastSession(hf, shared, user_id="bob").get_items() == [item("hello")]

@@ -52,7 +52,8 @@ export class Deferred implements History {
 
   replace(items: AgentInputItem[]): Promise<void> {
     const copy = copyOf(items)
-    return this.#inTurn(() => {
+    return this.#inTurn(async () => {
+      await this.log.checkOwner()
       for (const effect of this.#additions.splice(0).flatMap(({ effects }) => effects)) this.task.discardEffect(effect)
       if (this.#cut !== undefined) this.task.discardEffect(this.#cut.effect)
       this.#cut = { seq: 0, last_seq: 0, effect: this.log.clearIn(this.task.effects) }

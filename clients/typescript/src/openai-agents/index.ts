@@ -11,7 +11,7 @@ import { Log, type History } from './log.js'
 
 /** They apply when the first items create the session. */
 export interface HoldfastSessionOptions {
-  /** The user whose erasure deletes the session. */
+  /** The user whose erasure deletes the session. A session that belongs to another user is refused. */
   user_id?: string | null
   /** The session expires this long after its last change. */
   ttl_ms?: number | null

@@ -2,7 +2,7 @@
 import type { AgentInputItem } from '@openai/agents-core'
 
 import type { Client } from '../client.js'
-import { Conflict, isAbsence, unlessAbsent } from '../errors.js'
+import { Conflict, OWNER_DIFFERS, isAbsence, unlessAbsent } from '../errors.js'
 import type { Transaction } from '../transaction.js'
 import type { SessionEvent, SessionFields } from '../types.js'
 
@@ -23,6 +23,8 @@ export interface History {
 }
 
 export class Log implements History {
+  #isOwnerChecked = false
+
   constructor(
     private readonly hf: Client,
     private readonly id: string,
@@ -52,14 +54,34 @@ export class Log implements History {
   }
 
   async replace(items: AgentInputItem[]): Promise<void> {
+    await this.checkOwner()
     await this.hf.transaction((tx) => {
       this.clearIn(tx)
       this.addIn(tx, items)
     })
   }
 
+  /**
+   * Throws if the session belongs to another user, because reads and rewinds name no user for the nodes to compare.
+   * False if there is no session to check yet: another user may still create it.
+   */
+  async checkOwner(): Promise<boolean> {
+    const { user_id } = this.fields
+    if (this.#isOwnerChecked || !user_id) return true
+    const session = await this.hf.sessions.get(this.id, { consistency: 'linearizable' })
+    if (session === undefined) return false
+    if ((session.user_id ?? user_id) !== user_id) {
+      const detail = 'the session belongs to another user'
+      const path = `/v1/namespaces/${this.hf.namespace}/sessions/${this.id}`
+      const call = { method: 'GET', path, may_be_executed: false }
+      throw new Conflict(detail, call, { status: 409, type: OWNER_DIFFERS, detail })
+    }
+    return (this.#isOwnerChecked = true)
+  }
+
   /** The last `limit` items before a number, the oldest first, and the end of the log when the reading began. */
   async readEvents(limit: number, before_seq?: number): Promise<{ events: ItemEvent[]; last_seq: number }> {
+    if (limit > 0 && !(await this.checkOwner())) return { events: [], last_seq: 0 }
     const events: ItemEvent[] = []
     let last_seq: number | undefined
     // Pages grow, because events of other types may lie between the items.

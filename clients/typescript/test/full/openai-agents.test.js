@@ -71,6 +71,31 @@ test('the runner leaves the same history as with a MemorySession', async () => {
   )
 })
 
+test("another user's session is neither read nor changed", async () => {
+  const hf = await emptyClient(cluster, { onError() {} })
+  const sessionOf = (user_id, id = 'chat') => new HoldfastSession(hf, id, { user_id })
+  const early = sessionOf('bob')
+  assert.deepEqual(await early.getItems(), [])
+  await sessionOf('ada').addItems([said('secret')])
+
+  const uses = [
+    (session) => session.getItems(),
+    (session) => session.popItem(),
+    (session) => session.clearSession(),
+    (session) => session.replaceHistoryWithCompaction([]),
+  ]
+  for (const use of uses) {
+    await assert.rejects(use(early), { name: 'Conflict', status: 409, type: 'owner-differs' })
+    const fields = { session_id: 'chat', user_id: 'bob', max_attempts: 1 }
+    const { error } = await runTask(hf, fields, (task) => use(HoldfastSession.of(task)))
+    assert.match(error.message, /belongs to another user/)
+  }
+  for (const user_id of ['ada', undefined]) assert.deepEqual(await sessionOf(user_id).getItems(), [said('secret')])
+
+  await sessionOf(undefined, 'shared').addItems([said('hello')])
+  assert.deepEqual(await sessionOf('bob', 'shared').getItems(), [said('hello')])
+})
+
 test('a task that is tried again adds its input once', async () => {
   const hf = await emptyClient(cluster)
   const session = new HoldfastSession(hf, 'auth0|123')

@@ -4,10 +4,7 @@ from dataclasses import dataclass
 from typing import Any, TypeVar
 
 from .. import _checks as check
-from .._errors import HoldfastError, StepMisuse
-
-# A retry cannot fix these HTTP statuses. Other rejections depend on the cluster's state.
-NEVER_STORED = (400, 413, 414)
+from .._errors import HoldfastError, StepMisuse, is_never_stored
 
 Error = TypeVar("Error", bound=BaseException)
 
@@ -84,7 +81,7 @@ def outcome_of_refusal(subject: str, error: HoldfastError) -> Outcome:
         remedy = "; continue in a new task"
     elif error.status == 413:
         remedy = "; store large data elsewhere, and return a reference to it"
-    if is_full or error.status in NEVER_STORED:
+    if is_full or is_never_stored(error):
         misuse = StepMisuse(subject, f"was not stored: {error}{remedy}")
         misuse.__cause__ = error
         return Outcome(error=misuse, is_final=True)

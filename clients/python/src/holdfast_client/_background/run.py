@@ -11,7 +11,7 @@ from .._async.call import call
 from .._causes import explained
 from .._cluster import Cluster, Scope
 from .._collector import Operations
-from .._errors import Fenced, HoldfastError, InvalidArgument, StepMisuse, logger
+from .._errors import Fenced, HoldfastError, InvalidArgument, StepMisuse, is_never_stored, logger
 from .._ids import new_id
 from .._io_async import sleep_until
 from .._operation import Operation, transaction_of, write
@@ -22,7 +22,6 @@ from .caller import Caller
 from .child_rows import DEEPEST_RESULT, EFFECTS_KEPT
 from .draft import DraftWriter
 from .endings import (
-    NEVER_STORED,
     Fail,
     Outcome,
     Release,
@@ -215,7 +214,7 @@ class Run:
         except Exception as refusal:
             logger.warning("the outcome of task %r was rejected: %s", self.row.id, refusal)
             print_failure(self.row, refusal)
-            is_final = not isinstance(refusal, HoldfastError) or refusal.status in NEVER_STORED
+            is_final = not isinstance(refusal, HoldfastError) or is_never_stored(refusal)
             await self._fail(refusal, is_final=is_final and error is None)
 
     def _completion(self, result: Any) -> Operation:

@@ -77,6 +77,7 @@ class Deferred:
 
     async def clear(self) -> None:
         async with self._turn():
+            await self._log.check_owner()
             while self._changes.additions:
                 self._take_back()
             self._set_cut(Cut(0, 0, self._log.clear_in(self._task.effects)))

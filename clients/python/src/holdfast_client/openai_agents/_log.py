@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from .. import AsyncHoldfast, Conflict, Event, HoldfastError, NewEvent, Operations, SessionFields
-from .._errors import is_absence
+from .._errors import OWNER_DIFFERS, is_absence
 
 EVENT_TYPE = "agent_item"
 MOST_EVENTS = 256
@@ -17,6 +17,7 @@ class Log:
         self._hf = hf
         self._id = id
         self._fields = fields
+        self._is_owner_checked = False
 
     async def read(self, limit: float) -> list[Any]:
         events, _ = await self.read_events(limit)
@@ -40,8 +41,29 @@ class Log:
                     raise
 
     async def clear(self) -> None:
+        await self.check_owner()
         async with self._hf.transaction() as tx:
             self.clear_in(tx)
+
+    async def check_owner(self) -> bool:
+        """Raises Conflict if the session belongs to another user.
+
+        Reads and rewinds name no user for the nodes to compare. Returns False if there is no
+        session to check yet: another user may still create it.
+        """
+        user_id = self._fields.get("user_id")
+        if self._is_owner_checked or user_id is None:
+            return True
+        session = await self._hf.sessions.get(self._id, consistency="linearizable")
+        if session is None:
+            return False
+        if session.user_id not in (None, user_id):
+            detail = "the session belongs to another user"
+            path = f"/v1/namespaces/{self._hf.namespace}/sessions/{self._id}"
+            problem = {"status": 409, "type": OWNER_DIFFERS, "detail": detail}
+            raise Conflict(f"GET {path}: {detail}", method="GET", path=path, problem=problem)
+        self._is_owner_checked = True
+        return True
 
     async def read_events(
         self, limit: float, before_seq: int | None = None
@@ -50,6 +72,8 @@ class Log:
 
         With `before_seq`, only events with a lower seq are read.
         """
+        if limit > 0 and not await self.check_owner():
+            return [], 0
         events: list[Event] = []
         last_seq = None
         rows = int(min(limit, MOST_ROWS))

@@ -33,6 +33,7 @@ class HoldfastSession:
 
     Use it as `Runner.run(agent, text, session=HoldfastSession(hf, "chat-7"))`, with either kind of
     client. `id` may be any string. `user_id` and `ttl_ms` apply when the session is created.
+    A session that belongs to another user than `user_id` raises Conflict.
     """
 
     session_id: str
