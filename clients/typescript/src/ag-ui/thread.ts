@@ -13,6 +13,8 @@ import { plan, type Situation } from './plan.js'
 import { messagesSnapshot, type Event } from './snapshots.js'
 
 const MAX_PAYLOAD_BYTES = 256 * 1024
+/** The type of a run's task. */
+const RUN = 'run'
 
 export type Snapshot = Situation & { session?: Session; task?: Task }
 
@@ -100,19 +102,20 @@ export class Thread extends OwnedChat {
       await this.hf.transaction((tx) => {
         if (session === undefined) this.createSession(tx, title, document)
         append(tx, this.id, asJson(events), { expected_seq: log.last_seq })
-        this.createTask(tx, { ...fields, id: task_id, type: 'run', payload: asJson(payload) })
+        this.createTask(tx, { ...fields, id: task_id, type: RUN, payload: asJson(payload) })
         if (session && title && lacksTitle(session)) tx.sessions.patch(this.id, { metadata: { title } })
       })
       return true
     })
   }
 
-  /** Returns when the run has ended; false if there was none. */
+  /** Cancels the run, and other tasks that keep the thread busy. Returns when they have ended; false without any. */
   async stop(runId?: string): Promise<boolean> {
     const { run } = await this.read().then(({ log, status }) => (status === 'busy' ? log : { run: undefined }))
-    if (run === undefined || (runId !== undefined && runId !== run.run_id)) return false
-    await this.cancel(run.task_id)
-    return true
+    if (runId !== undefined && runId !== run?.run_id) return false
+    const tasks = (await this.unfinishedTasks(RUN)).filter(({ id, type }) => type !== RUN || id === run?.task_id)
+    await this.cancelAll(tasks)
+    return run !== undefined || tasks.length > 0
   }
 
   async delete(): Promise<void> {

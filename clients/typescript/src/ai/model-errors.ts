@@ -2,6 +2,7 @@
 import { RetryError, streamText, type LanguageModel } from 'ai'
 
 import { outageOf, retryAfterOf, withOutage } from '../causes.js'
+import { PUBLIC_TYPE } from '../chat/failures.js'
 import { messageOf } from '../errors.js'
 import { Fail, Release } from '../task-errors.js'
 
@@ -77,5 +78,7 @@ export function exceptionFor(cause: unknown, errorText?: string): unknown {
   if (errorText === undefined && !isFinal && delay_ms === undefined) return cause
   const message = errorText === undefined || (errorText === MASKED && cause) ? messageOf(cause) : errorText
   const exception = new Fail(message, isFinal ? { retry: false, cause } : { delay_ms, cause })
-  return withOutage(Object.assign(exception, { name: error.name ?? 'Error' }), outageOf(cause))
+  // The SDK would show a chunk's text on the page, but never the message of its cause.
+  const name = errorText !== undefined && errorText !== MASKED ? PUBLIC_TYPE : (error.name ?? 'Error')
+  return withOutage(Object.assign(exception, { name }), outageOf(cause))
 }

@@ -48,6 +48,12 @@ export class HoldfastChats {
     await new Route(this.#options, id).repeat('POST', { chat_action: 'rename' }, { title })
   }
 
+  /** Cancels the chat's answer, and the agent's other tasks that keep the chat busy. */
+  async stop(id: string): Promise<void> {
+    is.anyText(id, 'id')
+    await new Route(this.#options, id).repeat('DELETE', { chat_action: 'stop' })
+  }
+
   /** Stops the chat's answer, and deletes the chat. Its id cannot be used for a day. */
   async delete(id: string): Promise<void> {
     is.anyText(id, 'id')

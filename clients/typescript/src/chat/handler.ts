@@ -105,11 +105,12 @@ async function list(hf: Client, agent_id: string, user_id: string, query: URLSea
 
 /** Serves the requests of `HoldfastChats` for one chat. */
 export async function manage<Req>(
-  chat: OwnedChat & { delete(): Promise<void> },
+  chat: OwnedChat & { stop(): Promise<unknown>; delete(): Promise<void> },
   call: RouteCall<Req>,
 ): Promise<Response> {
   if (call.operation === 'POST rename')
     return chat.rename(titleIn(await readJson(call.request, call.limit_bytes))).then(done)
+  if (call.operation === 'DELETE stop') return chat.stop().then(done)
   if (call.operation === 'DELETE delete') return chat.delete().then(done)
   return new Response(null, { status: 405, headers: { allow: 'GET, POST, DELETE' } })
 }

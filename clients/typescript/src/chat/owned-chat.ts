@@ -2,8 +2,9 @@
 import type { Client } from '../client.js'
 import { Conflict, PreconditionFailed, unlessAbsent } from '../errors.js'
 import { safeId } from '../ids.js'
+import { hasEnded } from '../tasks.js'
 import type { Transaction } from '../transaction.js'
-import type { NewTask, ScheduleFields, Session, SessionFields } from '../types.js'
+import type { NewTask, ScheduleFields, Session, SessionFields, Task } from '../types.js'
 import { Refusal } from './requests.js'
 import { idToKeep } from './titles.js'
 
@@ -27,15 +28,20 @@ export interface ChatSettings {
 
 /** Repeats the work while it returns undefined, or another request changes the chat first. */
 export async function untilUndisturbed<T>(work: () => Promise<T | undefined>): Promise<T> {
+  let isBusy = false
   for (let attempt = 0; attempt < MOST_ATTEMPTS; attempt++) {
+    isBusy = false
     try {
       const result = await work()
       if (result !== undefined) return result
     } catch (error) {
-      const isRace = error instanceof Conflict && ['busy', 'sequence-conflict'].includes(error.type ?? '')
+      isBusy = error instanceof Conflict && error.type === 'busy'
+      const isRace = isBusy || (error instanceof Conflict && error.type === 'sequence-conflict')
       if (!isRace && !(error instanceof PreconditionFailed)) throw error
     }
   }
+  // The work deals with the answers that it finds, so a lane that stays busy has another task, such as a reminder.
+  if (isBusy) throw new Refusal(409, 'the chat is busy with another task; wait for it, or stop the chat', 'BUSY')
   throw new Refusal(503, 'the chat is changing too often; try again')
 }
 
@@ -70,6 +76,23 @@ export class OwnedChat<Settings extends ChatSettings = ChatSettings> {
   /** Returns when the task has ended. */
   protected async cancel(task_id: string): Promise<undefined> {
     await unlessAbsent(this.hf.tasks.cancel(task_id).then(() => this.hf.tasks.wait(task_id)))
+  }
+
+  /** The answers, which have this type, and the agent's other tasks in the chat's lane. The newest is first. */
+  protected async unfinishedTasks(answer_type: string): Promise<Task[]> {
+    const session = await this.session()
+    const agent_id = this.settings.agent_id || session?.agent_id // CopilotKit's stop names no agent.
+    const list = this.hf.tasks.list({ session_id: this.id, order: 'desc', limit: 500, consistency: 'linearizable' })
+    // Until its session exists, a chat has no owner, so only a task's own user may stop it.
+    const own = (await list.toArray()).filter((task) => session !== undefined || task.user_id === this.user_id)
+    const isInLane = (task: Task): boolean => task.agent_id === agent_id && task.lane === this.id
+    return own.filter((task) => !hasEnded(task) && (task.type === answer_type || isInLane(task)))
+  }
+
+  /** Returns when the tasks have ended. With the newest first, none of them starts in place of a cancelled one. */
+  protected async cancelAll(tasks: Task[]): Promise<void> {
+    for (const { id } of tasks) await unlessAbsent(this.hf.tasks.cancel(id))
+    for (const { id } of tasks) await unlessAbsent(this.hf.tasks.wait(id))
   }
 
   protected createSession(tx: Transaction, title: string | undefined, document: ChatSessionFields | undefined): void {

@@ -167,7 +167,7 @@ for (const tool of ['look', 'pay']) {
     app.say = () => Promise.reject(httpError(400))
     const [, { id }] = await use(app)
     const failed = await app.open()
-    assert.deepEqual([failed.error.message, callIn(failed.lastMessage).output], ['status 400', 'receipt'])
+    assert.deepEqual([failed.error.message, callIn(failed.lastMessage).output], ['the answer failed', 'receipt'])
     app.say = () => text('Done')
     await hf.tasks.retry(id)
     const page = await app.open()

@@ -90,9 +90,9 @@ test('a React page with useChat works in two tabs', async (t) => {
 
   app.say = () => Promise.reject(httpError(400))
   await send(first, 'Fail')
-  await shows(first, [...texts, 'Fail', 'status 400'])
+  await shows(first, [...texts, 'Fail', 'the answer failed'])
   await second.reload()
-  await shows(second, [...texts, 'Fail', 'status 400'])
+  await shows(second, [...texts, 'Fail', 'the answer failed'])
   app.say = () => text('Fine')
   await click(second, 'Regenerate')
   await shows(second, [...texts, 'Fail', 'Fine', 'ready'])

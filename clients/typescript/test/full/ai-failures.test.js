@@ -54,7 +54,7 @@ for (const tool of ['look', 'pay']) {
     app.say = () => text('Wro', overloaded())
     const [, task] = await use(app, tool)
     const page = await app.open()
-    assert.deepEqual([page.error.message, callIn(page.lastMessage).output], ['overloaded', 'receipt'])
+    assert.deepEqual([page.error.message, callIn(page.lastMessage).output], ['the answer failed', 'receipt'])
     assert.deepEqual(plain(page.messages), await page.log(hf))
     app.say = () => text('Done')
     await hf.tasks.retry(task.id)
@@ -119,7 +119,7 @@ test('the output of an approved call survives its worker, and a second tab sees 
   assert.equal(app.executions, 1)
 })
 
-test('a final error of the model is not retried, and is the error of the task and the page', async (t) => {
+test('a final error of the model is not retried, and only the task has its text', async (t) => {
   const direct = new App(t, hf)
   const merged = new App(t, hf)
   merged.generate = async (context) => {
@@ -131,7 +131,7 @@ test('a final error of the model is not retried, and is the error of the task an
     const page = await app.open(['Hi'])
     const { error } = await app.task(1)
     assert.deepEqual([app.prompts.length, error.type, error.message], [1, 'AI_APICallError', 'status 400'])
-    assert.equal(page.error.message, 'status 400')
+    assert.equal(page.error.message, 'the answer failed')
   }
 })
 

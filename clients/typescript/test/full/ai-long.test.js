@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 
+import { Fail } from 'holdfast-client'
 import * as current from 'holdfast-client/ai'
 
 import { App } from '../lib/ai-app.js'
@@ -237,7 +238,7 @@ for (const [version, { HoldfastChatTransport: Transport }] of Object.entries({ c
     app.generate = () => say('the ', () => until(() => app.streams).then(() => sleep(100)), 'end')
     const page = await app.open(['go'], { Transport })
     await page.endsWith(hf, ['go', 'the end'])
-    app.generate = () => Promise.reject(new Error('broken'))
+    app.generate = () => Promise.reject(new Fail('broken'))
     await page.sendMessage({ text: 'again' })
     await until(() => page.error)
     assert.equal(page.error.message, 'broken')

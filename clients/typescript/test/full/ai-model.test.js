@@ -30,7 +30,7 @@ const SCRIPTS = [
   [['look'], ['pay']],
 ]
 const EXPECTED_ERROR =
-  /^(overloaded|status \d+|connection reset|response lost|the chat has changed|the approval request has expired)/
+  /^(the answer failed|response lost|the chat has changed|the approval request has expired)/
 
 const hf = (await Cluster.start({ size: 1 })).client({ onError() {} })
 

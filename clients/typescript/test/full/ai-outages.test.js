@@ -102,7 +102,7 @@ describe('outages', { concurrency: 12 }, () => {
       const { page, task } = await app.ask('hello')
       assert.deepEqual([task.status, task.error.message], ['failed', 'Overloaded'])
       assert(Date.parse(task.attempts[1].started_at) - Date.parse(task.attempts[0].ended_at) >= 4000)
-      await until(() => page.error?.message === 'Overloaded' && page.notices.at(-1) !== true)
+      await until(() => page.error?.message === 'the answer failed' && page.notices.at(-1) !== true)
     })
 
     test(`${file}: errors that waiting cannot remove fail, while another user's answer waits`, async (t) => {

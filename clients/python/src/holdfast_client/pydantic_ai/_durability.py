@@ -23,7 +23,7 @@ from .._client import AsyncTask
 from .._errors import InvalidArgument, logger
 from .._outages import flag_outage
 from . import _usage
-from ._errors import as_failure, restored
+from ._errors import NotJson, as_failure, restored
 from ._journal import QUESTION, Journal, fingerprint_of
 from ._outputs import Output
 
@@ -239,7 +239,7 @@ class HoldfastDurability(engine.BaseDurabilityCapability[Any]):
         durable_unit_noun="step",
         durable_container_noun="task",
         codec=engine.JSON_CODEC,
-        serialization_failure=lambda error: Fail(f"the value is not JSON: {error}", retry=False),
+        serialization_failure=lambda error: NotJson(f"the value is not JSON: {error}", retry=False),
         control_flow_error_types=(RunEnded,),
     )
 

@@ -10,6 +10,10 @@ from .._background.retries import LONGEST_BACKOFF_MS
 from .._causes import explained
 
 
+class NotJson(Fail):
+    """A value cannot be stored. Its type keeps the serializer's text from end users."""
+
+
 def as_failure(error: Exception) -> Fail:
     """Wraps `error` in a Fail that has its retry policy and its Pydantic AI class name."""
     names = [each.__name__ for each in type(error).__mro__]
