@@ -29,11 +29,19 @@ export function login(hf) {
     const account = (await hf.items.get(`accounts/${user}`))?.value
     const salt = account?.salt ?? randomUUID()
     const hash = await promisify(scrypt)(password, salt, 32)
-    if (!account) await hf.items.put(`accounts/${user}`, { salt, hash: hash.toString('hex') }, { if_none_match: '*' })
+    const options = { user_id: user, if_none_match: '*' } // Erasing the user deletes the account too.
+    if (!account) await hf.items.put(`accounts/${user}`, { salt, hash: hash.toString('hex') }, options)
     else if (!timingSafeEqual(hash, Buffer.from(account.hash, 'hex'))) refuse(403, 'The password is wrong.')
     await promisify(req.session.regenerate).call(req.session)
     req.session.user = user
     res.json({})
+  })
+
+  // All tabs share the cookie. A page names the user whom it shows, so that it cannot act for the next one.
+  router.use((req, res, next) => {
+    const shown = req.get('Chat-User')
+    if (shown !== undefined && shown !== req.session.user) refuse(401, 'This page belongs to another sign-in.')
+    next()
   })
 
   router.post('/logout', (req, res, next) => req.session.destroy((error) => (error ? next(error) : res.json({}))))

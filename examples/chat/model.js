@@ -14,11 +14,11 @@ async function* remote(messages, stop) {
   const headers = { 'Content-Type': 'application/json', ...(MODEL_KEY && { Authorization: `Bearer ${MODEL_KEY}` }) }
   const body = JSON.stringify({ model: MODEL, messages, stream: true })
   const response = await fetch(url, { method: 'POST', headers, body, signal }).catch((cause) => {
-    throw new Error("the model's server cannot be reached", { cause })
+    throw new Fail("the model's server cannot be reached", { cause })
   })
   if (!response.ok) {
     const cause = { status: response.status, headers: response.headers, message: await response.text() }
-    console.error(cause.message) // The user sees the error's message, so the details go only to the log.
+    console.error(cause.message) // The user sees the message of a Fail, so the details go only to the log.
     const retry = [408, 429].includes(cause.status) || cause.status >= 500
     throw new Fail(`the model's server returned status ${cause.status}`, { retry, cause })
   }
@@ -26,11 +26,11 @@ async function* remote(messages, stop) {
   for await (const { data } of events) {
     if (data === '[DONE]') return
     const { choices, error } = JSON.parse(data)
-    if (error) throw new Error('the model has reported an error', { cause: error })
+    if (error) throw new Fail('the model has reported an error', { cause: error })
     if (choices?.[0]?.delta?.content) yield choices[0].delta.content
     if (choices?.[0]?.finish_reason) return
   }
-  throw new Error('the model has not finished its answer')
+  throw new Fail('the model has not finished its answer')
 }
 
 async function* fake(messages, signal) {

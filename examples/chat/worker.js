@@ -1,5 +1,5 @@
 // The assistant's worker. Writes in task.effects commit with the task's completion, so they apply exactly once.
-import { Holdfast, flagOutage } from 'holdfast-client'
+import { Fail, Holdfast, flagOutage } from 'holdfast-client'
 import { model } from './model.js'
 
 const hf = new Holdfast({ onError: (error) => console.error(error.message) })
@@ -19,7 +19,7 @@ async function answer(task) {
   const draft = task.draft()
   try {
     for await (const text of model(messages, task.signal)) draft.add(text)
-    if (!draft.parts.join('').trim()) throw new Error('the model returned an empty answer')
+    if (!draft.parts.join('').trim()) throw new Fail('the model returned an empty answer')
   } catch (error) {
     if (!task.signal.aborted) throw flagOutage(error) // If the task was stopped, keep the partial answer.
   }

@@ -44,7 +44,7 @@ def model_for(question: str, notes: list[str]) -> BaseChatModel:
 
 
 async def ask(model: BaseChatModel, messages: list[BaseMessage]) -> BaseMessage:
-    """Calls the model. Users see error messages, so the provider's details go only to the log."""
+    """Calls the model. Users see a Fail's message, so the provider's details go only to the log."""
     try:
         async with asyncio.timeout(MODEL_TIMEOUT_S):
             return await model.ainvoke(messages)

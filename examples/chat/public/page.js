@@ -10,10 +10,21 @@ const chatId = () => location.hash.match(/^#([\w-]{1,128})$/)?.[1]
 addEventListener('unhandledrejection', ({ reason }) => (notice.textContent = reason.message))
 addEventListener('click', () => (notice.textContent = ''))
 
+// A page's token outlasts a sign-out, so each change of the user reloads all tabs.
+const tabs = new BroadcastChannel('user')
+tabs.onmessage = reload
+
+// Never resolves, so that the caller does not continue.
+function reload() {
+  location.reload()
+  return new Promise(() => {})
+}
+
 async function api(method, path, fields) {
-  const request = { method, headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(fields) }
+  const headers = { 'Content-Type': 'application/json', ...(me && { 'Chat-User': me.user }) }
+  const request = { method, headers, body: JSON.stringify(fields) }
   const response = await fetch(`/api/${path}`, request).catch(() => Promise.reject(new Error('The server is offline.')))
-  if (response.status === 401) return me && location.reload()
+  if (response.status === 401) return me && reload() // Nobody is signed in, or another user is.
   if (!response.ok) throw new Error((await response.json()).message)
   return response.json()
 }
@@ -22,6 +33,7 @@ function Login() {
   async function submit(event) {
     event.preventDefault()
     await api('POST', 'login', Object.fromEntries(new FormData(event.target)))
+    tabs.postMessage('signed in')
     location.reload()
   }
   return html`<form class="login" onSubmit=${submit}>
@@ -54,6 +66,11 @@ function App() {
     setCron(value)
     if (value) location.hash = digest.id
   }
+  async function signOut() {
+    await api('POST', 'logout')
+    tabs.postMessage('signed out')
+    location.assign('/')
+  }
   const close = (event) => event.target.closest('a') && event.currentTarget.hidePopover()
   const link = (chat) => html`<a href="#${chat.id}" aria-current=${chat.id === id}>${chat.metadata.title}</a>`
   return html`<aside id="menu" popover="auto" onClick=${close}>
@@ -65,7 +82,7 @@ function App() {
         <option value="* * * * *">Digest every minute</option>
         <option value="0 9 * * *">Digest daily at 9:00</option>
       </select>
-      <button onClick=${() => api('POST', 'logout').then(() => location.assign('/'))}>Sign out ${me.user}</button>
+      <button onClick=${signOut}>Sign out ${me.user}</button>
     </aside>
     <${Chat} key=${id} id=${id} title=${chats.find((chat) => chat.id === id)?.metadata.title} ...${snapshot} />`
 }
@@ -76,6 +93,7 @@ function Chat({ id, title, events, drafts, tasks, connected, error }) {
   const isBusy = task?.status === 'queued' || task?.status === 'running'
   const last = events.at(-1)
   const failure = last?.type === 'question' && task?.status === 'failed' && task.error
+  const reason = (failure?.type === 'Fail' && failure.message) || 'something went wrong' // Only a Fail is for users.
   const canRegenerate = !isBusy && ['question', 'answer'].includes(last?.type) && !last.data.approval
   const decided = events.filter(({ type }) => type === 'decision').map(({ data }) => data.approval)
   const waiting = tasks.filter(({ id, status }) => ['queued', 'running'].includes(status) && !decided.includes(id))
@@ -109,7 +127,7 @@ function Chat({ id, title, events, drafts, tasks, connected, error }) {
       <div role="log" aria-busy=${isBusy} class=${!last && 'empty'}>
         ${last ? messages : empty}
         ${isBusy && html`<article class="draft"><p>${drafts.at(-1)?.parts.join('') ?? progress}</p></article>`}
-        ${failure && html`<p class="error">No answer: ${failure.message ?? failure.type}</p>`}
+        ${failure && html`<p class="error">No answer: ${reason}</p>`}
         ${error && html`<p class="error">${error.detail ?? error.message}</p>`}
         ${canRegenerate && html`<button onClick=${act('regenerate')}>↻ Regenerate</button>`}
       </div>

@@ -18,8 +18,8 @@ let ann
 
 after(() => Promise.all([browser.close(), example.stop()]))
 
-async function signIn(name) {
-  const page = await browser.newPage()
+async function signIn(name, tab) {
+  const page = tab ?? (await browser.newPage())
   page.setDefaultTimeout(120_000)
   await page.goto(example.url)
   await page.getByLabel('Name').fill(name)
@@ -335,4 +335,39 @@ test("a user cannot reach another's chats, and bad input is refused", async () =
   await click(bob, 'Sign out')
   await bob.getByLabel('Password').waitFor()
   await answers(bob, 'chats', { text: 'x' }, 401, /sign in/)
+})
+
+test('after a sign-out, no tab reads or writes for the wrong user', async () => {
+  const context = await browser.newContext()
+  context.setDefaultTimeout(120_000)
+  const [first, second, asleep] = [await context.newPage(), await context.newPage(), await context.newPage()]
+  // This tab misses the other tabs' messages.
+  await asleep.addInitScript('BroadcastChannel = class {}')
+  await signIn('cyd', first)
+  for (const tab of [second, asleep]) {
+    await tab.goto(example.url)
+    await tab.getByText('Sign out cyd').waitFor()
+  }
+  await ask(second, 'Remember my diagnosis')
+
+  await click(first, 'Sign out')
+  await second.getByLabel('Password').waitFor()
+  await signIn('dan', first)
+  await second.getByText('Sign out dan').waitFor()
+  assert.doesNotMatch(await second.content(), /diagnosis/)
+
+  await asleep.getByRole('textbox').fill('For my eyes only')
+  await asleep.keyboard.press('Enter')
+  await asleep.getByText('Sign out dan').waitFor()
+  assert.deepEqual(await example.hf.sessions.list({ user_id: 'dan' }).toArray(), [])
+  for (const [method, path] of [
+    ['GET', 'me'],
+    ['POST', 'logout'],
+  ]) {
+    const response = await context.request.fetch(`${example.url}/api/${path}`, {
+      method,
+      headers: { 'Chat-User': 'cyd' },
+    })
+    assert.equal(response.status(), 401)
+  }
 })
