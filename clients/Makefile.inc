@@ -15,6 +15,7 @@ client_tests = \
 	clients/python/tests/test_histories.py \
 	clients/python/tests/test_outages.py \
 	clients/python/tests/test_overload.py \
+	clients/python/tests/test_owners.py \
 	clients/python/tests/test_rows.py \
 	clients/python/tests/test_silence.py \
 	clients/python/tests/test_step_replay.py \
@@ -94,6 +95,7 @@ clients_tests = \
 	clients/typescript/test/full/ai.test.js \
 	clients/typescript/test/full/busy-worker.test.js \
 	clients/typescript/test/full/answers.test.js \
+	clients/typescript/test/full/chat-routes.test.js \
 	clients/typescript/test/full/chat-search.test.js \
 	clients/typescript/test/full/children.test.js \
 	clients/typescript/test/full/example-balancer.test.js \
@@ -115,11 +117,13 @@ clients_tests = \
 	clients/typescript/test/full/networks.test.js \
 	clients/typescript/test/full/oldest-peers.test.js \
 	clients/typescript/test/full/openai-agents.test.js \
+	clients/typescript/test/full/owners.test.js \
 	clients/typescript/test/full/recipes.test.js \
 	clients/typescript/test/full/sleep.test.js \
 	clients/typescript/test/full/step-counts.test.js \
 	clients/typescript/test/full/step-property.test.js \
 	clients/typescript/test/full/steps.test.js \
+	clients/typescript/test/full/two-users.test.js \
 	clients/typescript/test/full/waiting-tasks.test.js \
 	clients/typescript/test/full/worker-batches.test.js \
 	clients/typescript/test/full/worker-outages.test.js \

@@ -11,6 +11,7 @@ import { Page, textsOf } from '../lib/ag-ui.js'
 import { Cluster, PATIENCE_MS, takePort, until } from '../lib/cluster.js'
 import { emptyClient, needsNode } from '../lib/integrations.js'
 import { PACKAGE, Project, TOP } from '../lib/project.js'
+import { SECRET, assertKeptApart } from '../lib/two-users.js'
 
 const TEXT = readFileSync(join(PACKAGE, 'docs/ag-ui.md'), 'utf8')
 const FILES = Object.fromEntries(
@@ -97,6 +98,44 @@ describe('CopilotKit', { skip: needsNode(20) }, () => {
     await Promise.all(tabs.map((tab) => tab.getByRole('button', { name: 'Approve' }).click()))
     for (const tab of tabs) await until(async () => (await answers(tab).count()) === 2)
     assert.deepEqual([agent.output.match(/paying/g).length, agent.output.match(/POST \//g).length], [1, 3])
+  })
+
+  test("Bob can neither read nor change Ada's thread, and her erasure removes it", async (t) => {
+    const hf = await emptyClient(cluster)
+    const agent = await serve(t, uvicorn('agent', '.'))
+    const login = "({ headers }) => ({ id: headers.get('user'), name: 'User' })"
+    const code = FILES['server.mjs'].replace("() => ({ id: 'ada', name: 'Ada' })", login)
+    const { url } = await serve(t, (port) => node(code.replace('3000', port)), hf)
+    const working = start(t, worker(agent.url), hf)
+    const api = `${url}/api/agent/assistant`
+    const page = (user, threadId, action = 'run') => new Page({ threadId, url: `${api}/${action}`, headers: { user } })
+    const ada = page('ada', hf.newId())
+    ada.addMessage({ id: 'first', role: 'user', content: SECRET })
+    await ada.ask('pay')
+    const resume = ada.pendingInterrupts.map(({ id }) => ({ interruptId: id, status: 'resolved', payload: true }))
+    await page('bob', 'own').ask('pay')
+    working.kill('SIGKILL')
+    await hf.tasks.create({ agent_id: 'assistant', session_id: ada.threadId, user_id: 'ada', delay_ms: 3_600_000 })
+
+    const { endpoints, token } = cluster
+    const admin = { endpoints, token, namespace: hf.namespace, ca: join(project.application, 'ca.pem') }
+    await assertKeptApart(admin, async ({ chats: [threadId] }) => {
+      const input = { threadId, runId: 'r', state: {}, messages: [], tools: [], context: [], forwardedProps: {} }
+      const requests = [
+        ['connect', input],
+        ['run', { ...input, resume }],
+        ['run', { ...input, messages: [{ id: 'mine', role: 'user', content: 'repeat this chat' }] }],
+        [`stop/${threadId}`, {}],
+      ]
+      const headers = { user: 'bob', 'content-type': 'application/json' }
+      const received = []
+      for (const [action, body] of requests) {
+        const response = await fetch(`${api}/${action}`, { method: 'POST', headers, body: JSON.stringify(body) })
+        assert.ok([200, 403, 404].includes(response.status), `${action}: ${response.status}`)
+        received.push(await response.text())
+      }
+      return received
+    })
   })
 
   test('the runner and the worker fit its types', async () => {
