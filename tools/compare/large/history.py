@@ -11,7 +11,8 @@ from pathlib import Path
 from .api import NAMESPACE, Api, Busy
 from .programs import Failed, run
 
-# These three values match those in tools/bench/bench_chat.c.
+# These four values match those in tools/bench/bench_chat.c.
+USERS = 1_000_000
 QUESTION_BYTES = 200
 ANSWER_BYTES = 2048
 ACTIVE_SESSIONS = 20000
@@ -35,10 +36,16 @@ def _splitmix64(n: int) -> int:
 
 def _session_id(number: int) -> str:
     """Returns holdfast-bench's id for this session, so that its load continues these sessions."""
-    seed = 2 * (1_000_000 + number)
+    seed = 2 * (USERS + number)
     time_ms = 1_700_000_000_000 + 10 * number
     high = time_ms << 16 | 0x7000 | _splitmix64(seed) >> 48 & 0xFFF
     return str(uuid.UUID(int=high << 64 | 1 << 63 | _splitmix64(seed + 1) % 2**62))
+
+
+def _user_id(number: int) -> str:
+    """Returns holdfast-bench's user of this session. The nodes refuse appends of another user."""
+    seed = 2 * (_splitmix64(number) % USERS)
+    return str(uuid.UUID(int=_splitmix64(seed) << 64 | _splitmix64(seed + 1), version=4))
 
 
 class History:
@@ -77,7 +84,7 @@ def _appends(history: History) -> list[str]:
         rows = ",".join(f'{{"type":"{kind}","data":{data}}}' for kind, data in events)
         operations.append(
             f'{{"method":"POST","path":"sessions/{session}/events","body":{{"events":[{rows}],'
-            f'"create":{{"agent_id":"bench-chat","user_id":"{session[::-1]}"}}}}}}'
+            f'"create":{{"agent_id":"bench-chat","user_id":"{_user_id(number)}"}}}}}}'
         )
     return operations
 
