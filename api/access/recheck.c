@@ -108,6 +108,10 @@ bool recheck_write_must_wait(const struct request *request)
 
 void recheck_fail_unconfirmed(struct request *request)
 {
+    if (request->not_ready_detail != NULL) {
+        request_fail(request, PROBLEM_NOT_READY, "%s", request->not_ready_detail);
+        return;
+    }
     request_fail(request, PROBLEM_NO_LEADER,
                  "this node cannot check the caller's rights, because no leader has confirmed that "
                  "it is up to date; this request was not executed: retry it, or use another node");

@@ -127,9 +127,9 @@ static bool names_recover(void *data)
 {
     struct survivor *survivor = data;
 
-    return http_call(&survivor->client, &survivor->response, "GET", "/readyz", NULL, NULL) ==
+    return http_call(&survivor->client, &survivor->response, "GET", "/v1/cluster", NULL, NULL) ==
                HTTP_ANSWERED &&
-           survivor->response.status == 503 &&
+           survivor->response.status == 200 &&
            strstr((const char *)survivor->response.body.data, "holdfast recover") != NULL;
 }
 
