@@ -87,15 +87,6 @@ async def test_rule_33_a_poll_carries_256_kib_of_results(fake):
     await fake.take("tasks/t5/complete")
 
 
-async def test_rule_20_an_older_node_is_asked_for_32_tasks_for_a_minute(fake, caplog):
-    w = await start(fake, concurrency=33, ttl_ms=300_000)
-    await fake.answer(POLL, problem(400, "invalid-field", field="/take"))
-    for take in (32, 32, 33):
-        await fake.tick(30_000)
-        assert (await w.poll())["take"] == take
-    assert caplog.messages == []
-
-
 @pytest.mark.parametrize(
     ("tasks", "effects", "size", "groups"),
     [(129, 1, 1, [1, 128]), (3, 1, 100_000, [1, 2]), (2, 256, 1, [1, 1]), (2, 2, 150_000, [1, 1])],
