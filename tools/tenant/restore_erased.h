@@ -1,5 +1,6 @@
 /* Keeps holdfast namespace restore from bringing back erased users if the namespace has lost its
- * records of the erasures, because it was deleted or replaced. The archive still has the commands. */
+ * records of the erasures, because it was deleted or replaced. The archive still has the commands.
+ */
 #ifndef HOLDFAST_TOOLS_RESTORE_ERASED_H
 #define HOLDFAST_TOOLS_RESTORE_ERASED_H
 

@@ -12,7 +12,7 @@
 #include "storage/archive/restore/restore_private.h"
 #include "storage/schema/entry.h"
 
-#define SAVE_BYTES (256U << 20) /* An interrupted search loses about this many bytes of entries. */
+#define SAVE_BYTES (256U << 20) /* An interrupted search loses about this many bytes. */
 
 struct search {
     struct restore *restore;

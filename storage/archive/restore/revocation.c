@@ -352,7 +352,8 @@ static bool changes_text(const struct text_field *field, bool is_put, const char
            !slice_equals(field->kind == FIELD_SET ? field->value : slice_of_string(otherwise), old);
 }
 
-/* The nodes refresh the keys from the issuer's URL, so keys count only once that URL is given up. */
+/* The nodes refresh the keys from the issuer's URL, so keys count only once that URL is given up.
+ */
 static void restrict_issuer_keys(struct issuer *issuer, const struct issuer_operation *given)
 {
     const bool has_keys = given->keys.kind == FIELD_SET;

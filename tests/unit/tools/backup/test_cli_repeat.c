@@ -328,8 +328,9 @@ static void save_nothing(struct fixture *f, const char *cluster_id, uint64_t res
     const struct archive_fixture_point *from = &f->point;
     const struct archive_fixture_point *end = &f->archive->points[f->archive->n_points - 1];
     struct later later = later_begin(
-        cluster_id, &(struct later_point){
-                        from->index, from->time_ms, {from->hash[0] ^ restored_bits, from->hash[1]}});
+        cluster_id, &(struct later_point){from->index,
+                                          from->time_ms,
+                                          {from->hash[0] ^ restored_bits, from->hash[1]}});
     struct error error;
 
     later.read =

@@ -1,4 +1,5 @@
-/* The first entries of a restored cluster: what they take from its state, and how they are split. */
+/* The first entries of a restored cluster: what they take from its state, and how they are split.
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
