@@ -187,8 +187,8 @@ static void write_upsert(const struct mirror_layout *layout, struct buffer *sql)
     }
 }
 
-/* Write an upsert for tasks. A table from 0.8.0 or earlier may lack the column "parent". Only the
- * table's owner may add it, so that waits for the first child task. */
+/* Write an upsert for tasks that adds the column "parent" only with the first child task. New and
+ * old mirrors so have the same tables, and only the tables' owner may add a column. */
 static void write_task_upsert(const struct mirror_layout *without_parent, struct buffer *sql)
 {
     buffer_append_string(sql,
@@ -204,16 +204,16 @@ static void write_task_upsert(const struct mirror_layout *without_parent, struct
 static void write_statements(void)
 {
     for (size_t i = 0; i < MIRROR_LAYOUTS; i++) {
-        if (i == MIRROR_NEW_TASKS) {
-            struct mirror_layout without_parent = mirror_layouts[i];
+        struct mirror_layout created = mirror_layouts[i];
 
-            without_parent.n_columns--;
-            write_task_upsert(&without_parent, &upserts[i]);
+        if (i == MIRROR_NEW_TASKS) {
+            created.n_columns--;
+            write_task_upsert(&created, &upserts[i]);
         } else {
-            write_upsert(&mirror_layouts[i], &upserts[i]);
+            write_upsert(&created, &upserts[i]);
         }
         buffer_append_byte(&upserts[i], 0);
-        write_create(&mirror_layouts[i], &creates[i]);
+        write_create(&created, &creates[i]);
         buffer_append_byte(&creates[i], 0);
     }
 }
