@@ -76,6 +76,24 @@ for (const tool of ['look', 'pay']) {
     assert.equal((await hf.items.get(`${app.id}/answers`)).value, tool === 'pay' ? 2 : 1)
   })
 
+  test(`a retry continues an answer that was stopped after ${tool}, whose effects commit once`, async (t) => {
+    const app = new App(t, hf)
+    app.execute = ({ task }) => task.effects.items.add(`${app.id}/paid`, 1)
+    app.say = () => text('Do', never)
+    const page = await app.open()
+    const sent = page.sendMessage({ text: tool })
+    if (tool === 'pay') await sent.then(() => decide(page, true))
+    await page.shows('Do')
+    await page.stop()
+    const { id, status, error } = await app.task(tool === 'pay' ? 2 : 1)
+    assert.equal(status, 'cancelled')
+    assert.notEqual(error?.type, 'effects-kept')
+    app.say = () => text('ne')
+    await hf.tasks.retry(id)
+    await (await app.open()).endsWith(hf, [tool, 'Done'])
+    assert.deepEqual([app.executions, (await hf.items.get(`${app.id}/paid`)).value], [1, 1])
+  })
+
   test(`a stop while ${tool} runs closes the call`, async (t) => {
     const app = new App(t, hf)
     const page = await app.open()
