@@ -15,7 +15,7 @@ FENCED = problem(409, "fenced")
 
 
 def row(id, epoch=7):
-    return {"id": id, "epoch": epoch, "session_id": "s"}
+    return {"id": id, "epoch": epoch, "session_id": "s", "attempt": 1}
 
 
 class Started:

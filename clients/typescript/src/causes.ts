@@ -25,6 +25,8 @@ const NETWORK_ERRORS = new Map([
   ['ConnectionRefused', 'the connection was refused'],
   ['ConnectionClosed', 'the other side closed the connection'],
 ])
+/** With these codes, a connection has failed after the request was sent. */
+const BROKEN_CONNECTIONS = /^(ECONNRESET|UND_ERR_(SOCKET|HEADERS_TIMEOUT|BODY_TIMEOUT)|ConnectionClosed)$/
 /** The messages with which fetch() and the providers' packages report any failed connection. */
 const VAGUE_MESSAGES = ['terminated', 'fetch failed', 'Connection error.', 'Failed to process successful response']
 /** Providers report an overload with one of these as `type` or `code`, in a stream that began with status 200. */
@@ -34,9 +36,17 @@ const OVERLOADS = [
   'rate_limit_exceeded',
   'server_error',
   'server_is_overloaded',
+  'api_error',
+  'timeout_error',
 ]
+/** Inside a stream, Bedrock's errors have only a name. */
+const BEDROCK_OVERLOADS = /^(throttling|serviceUnavailable|internalServer|modelStreamError|modelTimeout)Exception$/i
 /** Providers report these like a rate limit, but waiting does not help. */
-const PERMANENT_LIMITS = /insufficient_quota|exceeded your current quota|request too large/i
+const PERMANENT_LIMITS = /insufficient_quota|enforced_spend_limit_reached|request too large|PerDay/i
+/** OpenAI says this about exhausted credit, but Google also about its limits per minute. */
+const VAGUE_QUOTA = /exceeded your current quota/i
+/** Google sends its delay in the body, which some packages only quote in their message. */
+const RETRY_DELAY = /retryDelay\W+([\d.]+)s/
 
 /** An error, a `Response`, or an error's JSON. Any member may be missing, or have another type. */
 export type Cause = Readonly<Record<string, unknown>>
@@ -44,6 +54,8 @@ export type Cause = Readonly<Record<string, unknown>>
 export interface Outage {
   /** 0 if the provider has not asked for a delay. */
   retry_after_ms: number
+  /** The call was not refused, but broke off or timed out. The provider may charge for it. */
+  isBroken: boolean
 }
 
 const isObject = (value: unknown): value is Cause => typeof value === 'object' && value !== null
@@ -59,11 +71,13 @@ export function chainOf(error: unknown): Cause[] {
   return chain
 }
 
+const isFailedStatus = (value: unknown): value is number => typeof value === 'number' && value >= 400 && value < 600
+const responseStatusOf = ({ statusCode, status, $metadata }: Cause): number | undefined =>
+  [statusCode, status, (Object($metadata) as Cause).httpStatusCode].find(isFailedStatus)
+
 /** The HTTP status of a failed request. Inside a stream, gateways report it as `code`. */
-export function failedStatusOf({ statusCode, status, code }: Cause): number | undefined {
-  return [statusCode, status, code].find(
-    (value): value is number => typeof value === 'number' && value >= 400 && value < 600,
-  )
+export function failedStatusOf(cause: Cause): number | undefined {
+  return responseStatusOf(cause) ?? [cause.code].find(isFailedStatus)
 }
 
 /** Some packages leave the `name` of their errors at "Error", so the class is more specific. */
@@ -90,25 +104,30 @@ export function retryAfterOf(headers: unknown): number {
   return delay_ms > 0 ? Math.ceil(Math.min(delay_ms, LONGEST_RETRY_AFTER_MS)) : 0
 }
 
-const isPermanentLimit = (cause: Cause): boolean =>
-  [cause.message, cause.code, cause.type, cause.responseBody].some((text) => PERMANENT_LIMITS.test(textOf(text)))
-const isOverload = ({ type, code }: Cause): boolean => [type, code].some((text) => OVERLOADS.includes(textOf(text)))
+const textsOf = (chain: Cause[]): string =>
+  chain.flatMap(({ message, code, type, responseBody }) => [message, code, type, responseBody].map(textOf)).join('\n')
+const isPermanentLimit = (texts: string): boolean =>
+  PERMANENT_LIMITS.test(texts) || (VAGUE_QUOTA.test(texts) && !texts.includes('PerMinute'))
+const isOverload = ({ type, code, name }: Cause): boolean =>
+  [type, code].some((text) => OVERLOADS.includes(textOf(text))) || BEDROCK_OVERLOADS.test(textOf(name))
 const isTimeout = (cause: Cause): boolean => nameOf(cause).endsWith('TimeoutError')
 
 function classify(chain: Cause[]): Outage | undefined {
   if (chain.some((cause) => cause instanceof HoldfastError)) return undefined
+  const texts = textsOf(chain)
   const response = chain.find(failedStatusOf)
   if (response) {
     const status = failedStatusOf(response) as number
-    const isTemporary =
-      status === 429 ? !chain.some(isPermanentLimit) : status === 408 || (status >= 500 && status !== 501)
-    return isTemporary ? { retry_after_ms: retryAfterOf(response.responseHeaders ?? response.headers) } : undefined
+    const isTemporary = status === 429 ? !isPermanentLimit(texts) : status === 408 || (status >= 500 && status !== 501)
+    const retry_after_ms =
+      retryAfterOf(response.responseHeaders ?? response.headers) ||
+      retryAfterOf({ 'retry-after': RETRY_DELAY.exec(texts)?.[1] })
+    return isTemporary ? { retry_after_ms, isBroken: !chain.some(responseStatusOf) } : undefined
   }
   const code = networkCodeOf(chain)
-  const isTemporary = code
-    ? code !== UNKNOWN_HOST
-    : chain.some(isTimeout) || (chain.some(isOverload) && !chain.some(isPermanentLimit))
-  return isTemporary ? { retry_after_ms: 0 } : undefined
+  if (code) return code === UNKNOWN_HOST ? undefined : { retry_after_ms: 0, isBroken: BROKEN_CONNECTIONS.test(code) }
+  const isTemporary = chain.some(isTimeout) || (chain.some(isOverload) && !isPermanentLimit(texts))
+  return isTemporary ? { retry_after_ms: 0, isBroken: true } : undefined
 }
 
 /** Sets or removes the error's flag, and returns the error. */
@@ -124,14 +143,25 @@ export function withOutage<T>(error: T, outage: Outage | undefined): T {
  * flag an error only if that repeats no tool.
  */
 export function flagOutage<T>(error: T): T {
-  const outage = classify(chainOf(error))
-  return outage ? withOutage(error, outage) : error
+  return withOutage(error, flagOf(error) ?? classify(chainOf(error)))
+}
+
+/** Like `flagOutage`, for a caller that has seen the response begin. The error itself does not always show that. */
+export function flagBrokenStream<T>(error: T): T {
+  const outage = flagOf(flagOutage(error))
+  return withOutage(error, outage && { ...outage, isBroken: true })
 }
 
 const flagOf = (error: unknown): Outage | undefined => (Object(error) as { [OUTAGE]?: Outage })[OUTAGE]
 
 /** Undefined if the error is not flagged. LangGraph throws an `AggregateError` if several nodes fail together. */
 export function outageOf(error: unknown): Outage | undefined {
-  const areAllFlagged = error instanceof AggregateError && error.errors.every(flagOf)
-  return flagOf(error) ?? (areAllFlagged ? flagOf(error.errors[0]) : undefined)
+  const outage = flagOf(error)
+  if (outage || !(error instanceof AggregateError)) return outage
+  const outages = (error.errors as unknown[]).flatMap((member) => flagOf(member) ?? [])
+  if (outages.length === 0 || outages.length < error.errors.length) return undefined
+  return {
+    retry_after_ms: Math.max(...outages.map(({ retry_after_ms }) => retry_after_ms)),
+    isBroken: outages.some(({ isBroken }) => isBroken),
+  }
 }

@@ -26,7 +26,7 @@ import {
   TaskStopped,
   type StopReason,
 } from './task-errors.js'
-import { Backoff, TIMED_OUT, sleep, within } from './time.js'
+import { Backoff, TIMED_OUT, now, sleep, within } from './time.js'
 import { collectInto, transactionOf, type Step, type Transaction } from './transaction.js'
 import type { ErrorFields, Stored, Task } from './types.js'
 
@@ -105,10 +105,22 @@ export async function sendEnd(
   await call({ cluster }, operation, { deadline_ms: Infinity, signal: silenced, background: true, ignoreBody: true })
 }
 
+/** Undefined for a task that an application's test has made up. */
+const runOf = (task: object): Run | undefined => (task as Partial<Internals>)[RUN]?.()
+
 /** If the end of the task is refused, the attempt fails with what `convert` makes of that error. */
 export function convertRefusal(task: object, convert: (error: unknown) => unknown): void {
-  const run = (task as Partial<Internals>)[RUN]?.() // An application's test may have made the task up.
+  const run = runOf(task)
   if (run) run.convertRefusal = convert
+}
+
+/** Whether the task's worker is closing, and begins no more steps. */
+export const isLeaving = (task: object): boolean => runOf(task)?.isLeaving ?? false
+
+/** Makes the run end with a release, and without its effects, whatever the handler returns or throws. */
+export function releaseAtEnd(task: object): void {
+  const run = runOf(task)
+  if (run) run.mustRelease = true
 }
 
 const statusOf = (error: unknown): number => (error instanceof HoldfastError ? (error.status ?? 0) : 0)
@@ -117,6 +129,7 @@ export class Run {
   state: 'waiting' | 'running' | 'ending' = 'waiting'
   stop_reason: StopReason | undefined
   convertRefusal: ((error: unknown) => unknown) | undefined
+  mustRelease = false
   readonly #context: RunContext
   readonly #effects: Step[] = []
   #collector: Transaction | undefined
@@ -134,12 +147,17 @@ export class Run {
   #steps: Steps | undefined
   /** How long the task had waited for its provider when this run began. Undefined if it was not waiting. */
   #waited_ms: number | undefined
+  #started_at = 0
 
   constructor(
     context: RunContext,
     readonly row: Task,
   ) {
     this.#context = context
+  }
+
+  get isLeaving(): boolean {
+    return this.#context.isLeaving()
   }
 
   /** Does nothing after the handler has returned. */
@@ -223,9 +241,10 @@ export class Run {
       }
     }
     this.state = 'running'
+    this.#started_at = now()
     const returned = await this.#callHandler()
     if (this.#steps) await this.#steps.close(returned !== undefined)
-    const outcome = this.#steps?.ending ?? (returned as Outcome)
+    const outcome = this.mustRelease ? { error: new Release() } : (this.#steps?.ending ?? (returned as Outcome))
     if ('error' in outcome && (this.stop_reason ?? 'ended') === 'ended') {
       // The cause of a StepFailed was reported when it occurred.
       const { error } = outcome
@@ -407,6 +426,7 @@ export class Run {
     return waitAfter(error, {
       outage_ms: this.#context.outage_ms,
       waited_ms: steps?.hasProgressed ? undefined : this.#waited_ms,
+      run_ms: now() - this.#started_at,
       isLastAttempt: steps?.isLastAttempt ?? this.row.attempt >= this.row.max_attempts,
     })
   }

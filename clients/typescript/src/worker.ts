@@ -26,7 +26,7 @@ export interface WorkerOptions {
   ttl_ms?: number
   /** How long `close()` waits for handlers; 25 000 by default. */
   grace_ms?: number
-  /** How long a task waits for its model provider after an error that `flagOutage` has flagged; 0 by default. */
+  /** How long a task waits for its model provider after an error that `flagOutage` has flagged; 900 000 by default. */
   outage_ms?: number
   /** How long the worker takes no tasks after it has started one that may have killed two workers; 0 by default. */
   isolate_ms?: number
@@ -104,7 +104,7 @@ export class Worker {
       clientOf,
       completions: new Completions((operation) => sendEnd(context, operation), cluster.nextTurn),
       describeError: options.describeError,
-      outage_ms: options.outage_ms ?? 0,
+      outage_ms: options.outage_ms ?? 900_000,
       suspects: new Suspects(options.isolate_ms ?? 0),
       silenced: this.#ending.signal,
       isLeaving: () => now() >= this.#last_step_at,

@@ -2,7 +2,7 @@
 
 import errno
 import socket
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from itertools import pairwise
 from typing import Any
 
@@ -13,7 +13,10 @@ UNKNOWN_HOST = "ENOTFOUND"
 CLOSED = "the other side closed the connection"
 RESET = "the connection was reset"
 TIMED_OUT = "the connection timed out"
+STALLED = "the response stalled"
 UNREACHABLE = "the host is unreachable"
+BROKEN = (CLOSED, RESET, STALLED)
+"""These describe a connection that has failed after the request was sent."""
 # These fixed descriptions replace the errors' own messages, which can reveal host names.
 BY_ERRNO = {
     errno.ECONNREFUSED: "the connection was refused",
@@ -43,7 +46,8 @@ BY_CLASS = {
     "NetworkError.ReadError": RESET,
     "NetworkError.WriteError": RESET,
     "ConnectTimeout": TIMED_OUT,
-    "ReadTimeout": "the response stalled",
+    "ReadTimeout": STALLED,
+    "HTTPError.ProtocolError": CLOSED,  # urllib3, whose error botocore passes on.
 }
 # explained() adds the cause to these messages, which libraries use for a failed connection. The
 # TypeScript client has the same list.
@@ -57,13 +61,22 @@ VAGUE_MESSAGES = (
 Chain = list[BaseException]
 
 
+def member_of(value: object, *names: str) -> Any:
+    """Returns value[names[0]][names[1]]..., or None if there is no such member."""
+    for name in names:
+        value = value.get(name) if isinstance(value, Mapping) else None
+    return value
+
+
 def _cause_of(error: BaseException) -> BaseException | None:
     """Returns the error's explicit cause.
 
     Ignores `__context__`, which would link a bug in an `except` block to the error being handled.
-    httpcore, Requests and urllib set no `__cause__`, but pass the cause as an argument.
+    httpcore, Requests and urllib set no `__cause__`, but pass the cause as an argument. botocore
+    keeps it in `kwargs`.
     """
-    arguments = (each for each in error.args if isinstance(each, BaseException))
+    values = *error.args, member_of(vars(error), "kwargs", "error")
+    arguments = (each for each in values if isinstance(each, BaseException))
     return next(arguments, None) if error.__cause__ is None else error.__cause__
 
 
@@ -101,15 +114,26 @@ def attribute_of(source: object, name: str) -> Any:
         return None
 
 
+def _failed_status_in(*values: object) -> int | None:
+    return next((each for each in values if isinstance(each, int) and 400 <= each < 600), None)
+
+
+def response_status_of(error: BaseException) -> int | None:
+    """Returns the status with which a request was refused, or None."""
+    response = attribute_of(error, "response")
+    names = "status_code", "status"
+    values = [attribute_of(each, name) for each in (error, response) for name in names]
+    return _failed_status_in(*values, member_of(response, "ResponseMetadata", "HTTPStatusCode"))
+
+
 def status_of(error: BaseException) -> int | None:
     """Returns the error's HTTP status, or None.
 
-    If a stream fails after it has begun, gateways put the status in the body's `code` member.
+    If a stream fails after it has begun, gateways put the status in the body's `code` member, and
+    Google's SDK in the attribute `code`.
     """
-    sources, body = (error, attribute_of(error, "response")), vars(error).get("body")
-    values = [attribute_of(each, name) for each in sources for name in ("status_code", "status")]
-    values.append(body.get("code") if isinstance(body, dict) else None)
-    return next((each for each in values if isinstance(each, int) and 400 <= each < 600), None)
+    codes = member_of(vars(error), "body", "code"), vars(error).get("code")
+    return _failed_status_in(response_status_of(error), *codes)
 
 
 def connection_failure_of(error: BaseException) -> tuple[str, str] | None:

@@ -42,7 +42,7 @@ class WorkerOptions(TypedDict, total=False):
     grace_ms: float
     """How long closing waits for handlers; 25 000 by default."""
     outage_ms: float
-    """How long a task waits after an error that `flag_outage()` has flagged; 0 by default."""
+    """How long a task waits after an error that `flag_outage()` has flagged; 900 000 by default."""
     isolate_ms: float
     """How long to take no tasks after starting one that may crash the worker; 0 by default."""
     address: str | None
@@ -150,7 +150,7 @@ class _Base:
             given(options, "metadata"),
             given(options, "describe_error"),
             given(options, "prefetch", 0),
-            given(options, "outage_ms", 0),
+            given(options, "outage_ms", 900_000),
             given(options, "isolate_ms", 0),
         )
         is_async = any(map(inspect.iscoroutinefunction, (handler, type(handler).__call__)))

@@ -1,18 +1,20 @@
 """Recognizes and flags the errors that show that a model's provider is unavailable."""
 
 import re
-from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TypeVar
 
 from ._attempts import parse_retry_after
 from ._causes import (
+    BROKEN,
     UNKNOWN_HOST,
     Chain,
     attribute_of,
     chains_of,
     class_names_of,
     connection_failure_of,
+    member_of,
+    response_status_of,
     status_of,
 )
 from ._errors import HoldfastError, InvalidArgument
@@ -20,7 +22,13 @@ from ._errors import HoldfastError, InvalidArgument
 FLAG = "_holdfast_outage"
 LONGEST_RETRY_AFTER_MS = 60_000
 # A 429 that matches this pattern is not an outage, because waiting does not help.
-PERMANENT = re.compile("insufficient_quota|exceeded your current quota|request too large", re.I)
+PERMANENT = re.compile(
+    "insufficient_quota|enforced_spend_limit_reached|request too large|PerDay", re.I
+)
+# OpenAI says this about exhausted credit, but Google also about its limits per minute.
+VAGUE_QUOTA = re.compile("exceeded your current quota", re.I)
+# Google sends its delay in the body, which some packages only quote in their message.
+RETRY_DELAY = re.compile(r"retryDelay\W+([0-9]+(\.[0-9]+)?)s")
 # The error codes of an outage that providers report inside a stream that began with status 200.
 OVERLOAD_CODES = (
     "overloaded_error",
@@ -28,6 +36,12 @@ OVERLOAD_CODES = (
     "rate_limit_exceeded",
     "server_error",
     "server_is_overloaded",
+    "api_error",
+    "timeout_error",
+)
+# Inside a stream, Bedrock's errors have only a name.
+BEDROCK_OVERLOADS = re.compile(
+    "(throttling|serviceUnavailable|internalServer|modelStreamError|modelTimeout)Exception", re.I
 )
 CODE_FIELDS = ("type", "code")
 # An error of these classes counts as an outage even without an HTTP status or a network error.
@@ -50,26 +64,39 @@ Error = TypeVar("Error", bound=BaseException)
 @dataclass(frozen=True)
 class Outage:
     retry_after_ms: float
+    is_broken: bool = False
+    """The call was not refused, but broke off or timed out. The provider may charge for it."""
 
 
 def flag_outage(error: Error) -> Error:
     """Returns the same error, and flags it if it shows that the provider is unavailable.
 
-    A worker with `outage_ms` delays the task after a flagged error, and then runs the whole handler
-    again. So flag only the errors of model calls, and only if a rerun repeats no tool call.
+    After a flagged error, a task waits for up to the worker's `outage_ms`. The whole handler runs
+    again for each try, so flag only the errors of model calls, and only if that repeats no tool.
     """
     if not isinstance(error, BaseException):
         raise InvalidArgument("error", "must be an exception")
     chains = [*chains_of(error)]
     is_ours = any(isinstance(link, HoldfastError) for chain in chains for link in chain)
     # Never flag a cancellation (which is not an Exception), or an error caused by Holdfast.
-    if isinstance(error, Exception) and not is_ours:
+    if isinstance(error, Exception) and not is_ours and FLAG not in vars(error):
         # Flag an exception group if any member shows an outage. Each member stands for one address
         # or fallback model, and it is enough if one of them recovers.
         chain = next(filter(_shows_outage, chains), None)
         if chain is not None:
             delay_ms = next(filter(None, map(_retry_after_ms_of, chain)), 0)
-            vars(error)[FLAG] = Outage(min(max(delay_ms, 0), LONGEST_RETRY_AFTER_MS))
+            delay_ms = min(max(delay_ms, 0), LONGEST_RETRY_AFTER_MS)
+            vars(error)[FLAG] = Outage(delay_ms, _is_broken(chain))
+    return error
+
+
+def flag_broken_stream(error: Error) -> Error:
+    """Like flag_outage(), for a caller that has seen the response begin.
+
+    The error itself does not always show that.
+    """
+    if outage := outage_of(flag_outage(error)):
+        vars(error)[FLAG] = replace(outage, is_broken=True)
     return error
 
 
@@ -79,7 +106,8 @@ def outage_of(error: BaseException) -> Outage | None:
     if outage is None and isinstance(error, BaseExceptionGroup):
         outages = [*filter(None, map(outage_of, error.exceptions))]
         if len(outages) == len(error.exceptions):
-            return Outage(max(each.retry_after_ms for each in outages))
+            delay_ms = max(each.retry_after_ms for each in outages)
+            return Outage(delay_ms, any(each.is_broken for each in outages))
     return outage
 
 
@@ -88,35 +116,47 @@ def _shows_outage(chain: Chain) -> bool:
         return False
     for link in chain:
         if (status := status_of(link)) == 429:
-            return not _is_permanent(link)
+            return not _is_permanent(chain)
         if status is not None:
             return status == 408 or (status >= 500 and status != 501)
     if codes := [failure[0] for failure in map(connection_failure_of, chain) if failure]:
         return UNKNOWN_HOST not in codes
-    return any(_is_overload_or_timeout(link) and not _is_permanent(link) for link in chain)
+    return any(map(_is_overload_or_timeout, chain)) and not _is_permanent(chain)
+
+
+def _is_broken(chain: Chain) -> bool:
+    if any(map(response_status_of, chain)):
+        return False
+    failures = [failure[1] for failure in map(connection_failure_of, chain) if failure]
+    return all(each in BROKEN for each in failures)
 
 
 def _is_overload_or_timeout(error: BaseException) -> bool:
     fields = vars(error)
-    body = fields.get("body")
     # OpenAI's SDK unwraps the body's `error` member and Anthropic's does not, so check both.
-    sources = [fields, body, body.get("error") if isinstance(body, Mapping) else None]
-    codes = [
-        each.get(name) for each in sources if isinstance(each, Mapping) for name in CODE_FIELDS
-    ]
-    has_code = any(isinstance(code, str) and code in OVERLOAD_CODES for code in codes)
-    return has_code or not OUTAGE_CLASSES.isdisjoint(class_names_of(error))
+    paths = (), ("body",), ("body", "error")
+    codes = [member_of(fields, *path, name) for path in paths for name in CODE_FIELDS]
+    return (
+        any(isinstance(code, str) and code in OVERLOAD_CODES for code in codes)
+        or bool(BEDROCK_OVERLOADS.fullmatch(str(member_of(fields, "response", "Error", "Code"))))
+        or not OUTAGE_CLASSES.isdisjoint(class_names_of(error))
+    )
 
 
-def _is_permanent(error: BaseException) -> bool:
+def _texts_of(error: BaseException) -> str:
     # Read the body from `_content` (HTTPX, Requests): `text` could consume a stream, or raise.
     content = attribute_of(attribute_of(error, "response"), "_content")
-    return PERMANENT.search(f"{error} {vars(error).get('body')} {content}") is not None
+    return f"{error} {vars(error).get('body')} {content}"
+
+
+def _is_permanent(chain: Chain) -> bool:
+    texts = " ".join(map(_texts_of, chain))
+    return bool(PERMANENT.search(texts) or (VAGUE_QUOTA.search(texts) and "PerMinute" not in texts))
 
 
 def _retry_after_ms_of(error: BaseException) -> float | None:
-    for source in error, attribute_of(error, "response"):
-        headers = attribute_of(source, "headers")
+    sources = [attribute_of(each, "headers") for each in (error, attribute_of(error, "response"))]
+    for headers in *sources, vars(error).get("litellm_response_headers"):
         if not hasattr(headers, "items"):
             continue
         texts = {str(name).lower(): str(text).strip() for name, text in headers.items()}
@@ -125,6 +165,7 @@ def _retry_after_ms_of(error: BaseException) -> float | None:
                 return unit_ms * float(texts[name])
         if (until_date_ms := parse_retry_after(texts.get("retry-after", ""))) is not None:
             return until_date_ms
-    # Pydantic AI sets `retry_after`, even for Google, which sends the delay in the body.
-    seconds = vars(error).get("retry_after")
+    if match := RETRY_DELAY.search(_texts_of(error)):
+        return 1000 * float(match[1])
+    seconds = vars(error).get("retry_after")  # Pydantic AI sets it.
     return 1000 * seconds if isinstance(seconds, int | float) else None

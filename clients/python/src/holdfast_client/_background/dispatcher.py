@@ -201,6 +201,8 @@ class Dispatcher:
         count = min(len(self._waiting), self.settings.concurrency - len(self._running))
         if started := dict(self._waiting.popitem(last=False) for _ in range(count)):
             self._running |= started
+            for run in started:
+                run.started_at = now()
             if self.suspects.is_isolating:
                 for run in started:
                     self.suspects.note_start(run)

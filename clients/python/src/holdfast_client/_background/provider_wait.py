@@ -31,17 +31,19 @@ async def read_waited_ms(scope: Scope, task: TaskRow) -> float | None:
     # Keep only the last `attempt - 1` attempts. Older ones predate a manual retry or a saved step,
     # both of which reset `attempt` to 1.
     attempts = (load(TaskRow, reply.body).attempts or [])[1 - task.attempt :]
-    first = next((each for each in attempts if each.error and each.error.type == OUTAGE_TYPE), None)
-    if first is None and attempts and task.attempt >= task.max_attempts:
-        # Failing the last attempt would end the task, so that attempt cannot record an outage.
-        # Count from the previous attempt's failure instead.
-        first = attempts[-1]
-    if first is None or task.started_at is None:
+    outages = [each for each in attempts if each.error and each.error.type == OUTAGE_TYPE]
+    # Failing the last attempt would end the task, so that attempt cannot record an outage. It
+    # counts from the previous attempt's failure instead.
+    starts = outages or (attempts if task.attempt >= task.max_attempts else [])
+    if not starts or task.started_at is None:
         return None
-    return (task.started_at - first.ended_at) / timedelta(milliseconds=1)
+    return (task.started_at - starts[-1].ended_at) / timedelta(milliseconds=1)
 
 
-def next_delay_ms(outage: Outage, waited_ms: float) -> int:
+def next_delay_ms(outage: Outage, waited_ms: float, outage_ms: float) -> int:
     """Returns a delay with jitter, so that tasks that failed together do not retry together."""
+    factor = 1 + _time.random()
     usual_ms = min(max(waited_ms / 2, SHORTEST_DELAY_MS), LONGEST_DELAY_MS)
-    return math.ceil(max(usual_ms, outage.retry_after_ms) * (1 + _time.random()))
+    # A provider can charge for each broken call, so these delays keep growing until the wait ends.
+    growing_ms = min(factor * waited_ms, outage_ms - waited_ms) if outage.is_broken else 0
+    return math.ceil(max(factor * usual_ms, factor * outage.retry_after_ms, growing_ms))

@@ -74,6 +74,10 @@ class Run:
         """Set by the dispatcher. The worker's `outage_ms` option."""
         self.waited_ms: float | None = None
         """Set by the dispatcher. The time since a provider outage began, or None without one."""
+        self.started_at = math.inf
+        """Set by the dispatcher. When the handler started."""
+        self.must_release = False
+        """If set, the run ends with a release and without its effects, whatever its outcome."""
         self._describe_error = describe_error
         self._drafts: list[DraftWriter] = []
         self.is_abandoned = False  # True once the task is lost or shut down. No outcome is sent.
@@ -154,7 +158,13 @@ class Run:
 
     @property
     def _is_waiting(self) -> bool:
-        """True while the task waits out a provider outage. Storing a step ends that wait."""
+        """True while the task waits out a provider outage. Storing a step ends that wait.
+
+        So does a long run. The next wait uses another attempt, so `max_attempts` limits the total.
+        """
+        is_long = now() - self.started_at >= self.outage_ms / 2
+        if is_long and self._attempt < self.row.max_attempts:
+            return False
         return self.waited_ms is not None and self._attempt > 1
 
     def outage_delay_ms(self, error: BaseException) -> int | None:
@@ -165,8 +175,9 @@ class Run:
             return None
         if self.waited_ms is not None and self._is_waiting:
             is_over = self.waited_ms >= self.outage_ms
-            return None if is_over else next_delay_ms(outage, self.waited_ms)
-        return next_delay_ms(outage, 0) if self._attempt < self.row.max_attempts else None
+            return None if is_over else next_delay_ms(outage, self.waited_ms, self.outage_ms)
+        is_last = self._attempt >= self.row.max_attempts
+        return None if is_last else next_delay_ms(outage, 0, self.outage_ms)
 
     async def end(self, outcome: Outcome) -> None:
         """Sends the outcome, unless `is_abandoned`. Returns when the cluster has acknowledged it.
@@ -176,6 +187,8 @@ class Run:
         self._stop_drafts()
         effects = self._seal_effects()
         ending = None if self.steps is None else self.steps.close()
+        if self.must_release:
+            ending = Outcome(error=Release())
         is_cancelled = self.stop_reason == "cancelled"
         if self.is_abandoned:
             return
