@@ -6,8 +6,10 @@
 #include "storage/tasks/action.h"
 
 #include "base/core/mutation.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/old_levels.h"
 #include "storage/schema/tasks/result.h"
+#include "storage/tasks/attempts.h"
 #include "storage/tasks/epoch.h"
 #include "storage/tasks/life.h"
 #include "storage/tasks/operations.h"
@@ -195,6 +197,19 @@ enum status execute_task_cancel(struct execution *execution, const struct operat
     return status;
 }
 
+/* A task commits its effects at most once, so a cancelled task that has committed them is left
+ * unchanged, like one that has succeeded. */
+static enum status retry(struct execution *execution, struct task_row *row)
+{
+    bool has_committed = false;
+    enum status status = STATUS_OK;
+
+    if (execution->feature_level >= FEATURE_LEVEL_EFFECTS_ONCE && row->status == TASK_CANCELLED) {
+        status = attempts_have_error(execution->txn, row, TASK_ERROR_EFFECTS_KEPT, &has_committed);
+    }
+    return status == STATUS_OK && !has_committed ? life_retry(execution, row) : status;
+}
+
 enum status execute_task_retry(struct execution *execution, const struct operation *operation,
                                struct operation_result *result)
 {
@@ -205,7 +220,7 @@ enum status execute_task_retry(struct execution *execution, const struct operati
         return status;
     }
     if (row.status == TASK_FAILED || row.status == TASK_CANCELLED) {
-        status = life_retry(execution, &row);
+        status = retry(execution, &row);
     } else if (row.status == TASK_QUEUED && operation->task.is_now) {
         status = life_make_due(execution, &row);
     }

@@ -38,6 +38,22 @@ static enum status read_history(struct txn *txn, const struct task_row *row,
     return walk.size == 0 ? STATUS_OK : STATUS_CORRUPT;
 }
 
+enum status attempts_have_error(struct txn *txn, const struct task_row *row, const char *type,
+                                bool *has)
+{
+    struct history history;
+    enum status status = read_history(txn, row, &history);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    *has = false;
+    for (size_t i = 0; i < history.n && !*has; i++) {
+        *has = slice_equals_string(history.attempts[i].error_type, type);
+    }
+    return STATUS_OK;
+}
+
 static enum status write_history(struct txn *txn, struct task_row *row,
                                  const struct history *history)
 {

@@ -12,6 +12,10 @@
  * any thread. */
 bool attempts_next(struct slice *walk, struct attempt_row *attempt);
 
+/* Set *@has to whether an attempt in the history of @row has the error type @type. */
+MUST_USE enum status attempts_have_error(struct txn *txn, const struct task_row *row,
+                                         const char *type, bool *has);
+
 /* Append the current attempt of @row to the history, with the given error. Does nothing below
  * FEATURE_LEVEL_ATTEMPT_HISTORY. */
 MUST_USE enum status attempts_add(struct execution *execution, struct task_row *row,

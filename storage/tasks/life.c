@@ -2,6 +2,7 @@
 
 #include "base/core/check.h"
 #include "base/core/mutation.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/old_levels.h"
 #include "storage/state/expiry.h"
 #include "storage/tasks/attempts.h"
@@ -395,6 +396,23 @@ static enum status keep_attempt(struct execution *execution, const struct life_r
                : STATUS_OK;
 }
 
+bool life_is_suspect(const struct execution *execution, const struct task_row *row)
+{
+    return execution->feature_level >= FEATURE_LEVEL_SUSPECTS &&
+           row->attempt >= row->max_attempts + (row->status == TASK_RUNNING ? 1 : 0);
+}
+
+/* A task with a single attempt must not run twice, and no row may exceed LIMIT_TASK_ATTEMPTS. */
+static bool has_attempt_left(const struct execution *execution, const struct life_return *how,
+                             const struct task_row *row)
+{
+    bool gets_another = execution->feature_level >= FEATURE_LEVEL_SUSPECTS &&
+                        how->can_be_continued && row->max_attempts > 1 &&
+                        row->max_attempts < LIMIT_TASK_ATTEMPTS;
+
+    return row->attempt < row->max_attempts + (gets_another ? 1 : 0);
+}
+
 enum status life_return(struct execution *execution, const struct life_return *how,
                         const struct task_row *was, struct task_row *row)
 {
@@ -409,7 +427,7 @@ enum status life_return(struct execution *execution, const struct life_return *h
     if (row->cancelled_at_ms != 0) {
         return life_end(execution, TASK_CANCELLED, was, row);
     }
-    if (how->is_final || (how->is_counted && row->attempt >= row->max_attempts)) {
+    if (how->is_final || (how->is_counted && !has_attempt_left(execution, how, row))) {
         return life_end(execution, TASK_FAILED, was, row);
     }
     if (!how->is_counted && row->attempt > 0) {
@@ -422,6 +440,17 @@ enum status life_return(struct execution *execution, const struct life_return *h
     row->run_at_ms = execution->now_ms + delay_ms;
     status = life_wait(execution, row);
     return status == STATUS_OK ? task_save(execution, was, row) : status;
+}
+
+enum status life_postpone(struct execution *execution, struct task_row *row, uint64_t delay_ms)
+{
+    struct task_row was = *row;
+    enum status status;
+
+    CHECK(row->place == PLACE_READY);
+    row->run_at_ms = execution->now_ms + delay_ms;
+    status = life_wait(execution, row);
+    return status == STATUS_OK ? task_save(execution, &was, row) : status;
 }
 
 static enum status cancel(struct execution *execution, const struct task_row *was,

@@ -59,7 +59,8 @@ MUST_USE enum status life_note_return(struct execution *execution, struct task_r
  * task. */
 struct life_return {
     bool is_counted; /* The attempt counts toward max_attempts. */
-    /* Keep the epoch, so the worker's writes are accepted until another worker takes the task. */
+    /* The worker is gone. Keep the epoch, so its writes are accepted until another worker takes
+     * the task. */
     bool can_be_continued;
     bool is_final; /* Fail the task without a further attempt. */
     /* Requeue with delay_ms. The default delay is the backoff if is_counted, and 0 otherwise. */
@@ -68,6 +69,15 @@ struct life_return {
 };
 MUST_USE enum status life_return(struct execution *execution, const struct life_return *how,
                                  const struct task_row *was, struct task_row *row);
+
+/* True if the queued or running task is a suspect: it has lost its worker in its last attempt.
+ * Another task may have killed that worker, so life_return() grants one more attempt. An instance
+ * gets one suspect at a time, so that the next crash fails only the task that causes it. */
+bool life_is_suspect(const struct execution *execution, const struct task_row *row);
+
+/* Delay a ready task by @delay_ms. It keeps its lane slot and its epoch. */
+MUST_USE enum status life_postpone(struct execution *execution, struct task_row *row,
+                                   uint64_t delay_ms);
 
 /* Finish the task with @status: succeeded, failed or cancelled. */
 MUST_USE enum status life_end(struct execution *execution, enum task_status status,

@@ -4,7 +4,8 @@
  * 2. Complete the tasks that the poll reports as done.
  * 3. For each task that the poll reports as running, let the worker continue or have it stop.
  * 4. Redeliver assigned tasks that the poll omits: the response that delivered them was lost.
- * 5. Assign new tasks from the agent's queue, as many as the instance can take.
+ * 5. Assign new tasks from the agent's queue, as many as the instance can take. At most one of
+ *    the instance's tasks is a suspect (life.h); the others are postponed.
  *
  * The result is a list of struct polled (storage/schema/tasks/result.h). */
 #include "base/core/check.h"
@@ -16,6 +17,9 @@
 #include "storage/tasks/life.h"
 #include "storage/tasks/operations.h"
 
+/* How long a suspect waits if the instance that could take it already holds one. */
+#define SUSPECT_DELAY_MS 1000u
+
 struct poll {
     struct execution *execution;
     const struct poll_operation *given;
@@ -25,6 +29,7 @@ struct poll {
     uint32_t n_tasks;    /* Number of POLLED_TASK entries in @list. */
     size_t bytes;        /* Total size of the payloads and progress in @list. */
     bool is_full;        /* The size limit left some redeliveries for the next poll. */
+    bool has_suspect;    /* The instance is known to hold a suspect. */
 };
 
 /* --- Building the result --- */
@@ -176,6 +181,42 @@ static enum status find_room(const struct poll *poll, uint64_t *room)
     return STATUS_OK;
 }
 
+/* Set *@must if @row is a suspect, and the instance holds another. If @row need not wait, the
+ * caller starts it. */
+static enum status must_wait(struct poll *poll, const struct task_row *row, bool *must)
+{
+    struct execution *execution = poll->execution;
+    struct held_tasks held;
+    struct task_row other;
+    struct slice id;
+    enum status status;
+
+    *must = false;
+    if (!life_is_suspect(execution, row)) {
+        return STATUS_OK;
+    }
+    *must = poll->has_suspect;
+    poll->has_suspect = true;
+    status = held_read_latest(execution, poll->instance.epoch, &held);
+    while (status == STATUS_OK && !*must && held_next(&held.ids, &id)) {
+        status = task_read(execution->txn, execution->ns.id, id, &other);
+        *must = status == STATUS_OK && life_is_suspect(execution, &other);
+    }
+    return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
+}
+
+static enum status start(struct poll *poll, struct task_row *row)
+{
+    enum status status = life_start(poll->execution, poll->instance.id, poll->instance.epoch, row);
+
+    if (status == STATUS_OK) {
+        status = agent_count_start(poll->execution, &poll->agent);
+    }
+    return status == STATUS_OK ? add_task(poll, row) : status;
+}
+
+/* Postponed suspects use no room, so that they do not hold back the tasks behind them. Their own
+ * limit bounds the work of one poll. */
 static enum status take(struct poll *poll)
 {
     struct execution *execution = poll->execution;
@@ -185,9 +226,11 @@ static enum status take(struct poll *poll)
     struct slice id;
     uint64_t place_number = 0;
     uint64_t room = 0;
+    uint32_t n_postponed = 0;
+    bool is_postponed;
     enum status status = find_room(poll, &room);
 
-    for (; room > 0 && status == STATUS_OK; room--) {
+    while (room > 0 && n_postponed < LIMIT_HELD_TASKS && status == STATUS_OK) {
         status = txn_first(execution->txn, key_slice(&queue), &found, &id);
         if (status == STATUS_END) {
             status = STATUS_OK;
@@ -201,12 +244,13 @@ static enum status take(struct poll *poll)
             break;
         }
         place_number = row.place_number;
-        status = life_start(execution, poll->instance.id, poll->instance.epoch, &row);
-        if (status == STATUS_OK) {
-            status = agent_count_start(execution, &poll->agent);
-        }
-        if (status == STATUS_OK) {
-            status = add_task(poll, &row);
+        status = must_wait(poll, &row, &is_postponed);
+        if (status == STATUS_OK && is_postponed) {
+            status = life_postpone(execution, &row, SUSPECT_DELAY_MS);
+            n_postponed++;
+        } else if (status == STATUS_OK) {
+            status = start(poll, &row);
+            room--;
         }
     }
     return status == STATUS_OK ? agent_note_first(execution, poll->agent.object_id, place_number)

@@ -27,7 +27,8 @@
 #define TASK_ERROR_WORKER_LOST  "worker-lost"
 #define TASK_ERROR_CANCELLED    "cancelled" /* Appears only in the attempt history. */
 #define TASK_ERROR_PARENT_ENDED "parent-ended"
-#define TASK_ERROR_OUTAGE       "outage" /* Reported by workers; only affects a metric. */
+#define TASK_ERROR_EFFECTS_KEPT "effects-kept" /* Reported by workers; prevents a retry. */
+#define TASK_ERROR_OUTAGE       "outage"       /* Reported by workers; only affects a metric. */
 
 static inline bool task_is_unfinished(const struct task_row *row)
 {

@@ -279,8 +279,9 @@ static bool has_status(const json_t *task, const char *status)
     return strcmp(cli_text_of(task, "status"), status) == 0;
 }
 
-static void explain_cancel(const json_t *task)
+static void explain_cancel(const json_t *task, const json_t *after)
 {
+    (void)after;
     if (has_status(task, "succeeded") || has_status(task, "failed")) {
         cli_warn("nothing was changed: the task has already %s", cli_text_of(task, "status"));
     } else if (has_status(task, "running")) {
@@ -288,9 +289,12 @@ static void explain_cancel(const json_t *task)
     }
 }
 
-static void explain_retry(const json_t *task)
+static void explain_retry(const json_t *task, const json_t *after)
 {
-    if (json_is_true(json_object_get(task, "waits_for_children"))) {
+    if (has_status(task, "cancelled") && has_status(after, "cancelled")) {
+        cli_warn("nothing was changed: the task committed its effects after it was cancelled, and "
+                 "a retry would commit them again");
+    } else if (json_is_true(json_object_get(task, "waits_for_children"))) {
         cli_warn("nothing was changed: the task is waiting for its children");
     } else if (json_is_string(json_object_get(task, "suspended_on"))) {
         cli_warn("nothing was changed: the task is waiting for a signal");
@@ -305,12 +309,12 @@ static void explain_retry(const json_t *task)
     }
 }
 
-static void explain_retry_now(const json_t *task)
+static void explain_retry_now(const json_t *task, const json_t *after)
 {
     const char *reason = cli_text_of(json_object_get(task, "waiting"), "reason");
 
     if (!has_status(task, "queued")) {
-        explain_retry(task);
+        explain_retry(task, after);
     } else if (strcmp(reason, "suspended") == 0) {
         cli_warn("the handler runs again, but its wait continues until a signal or the deadline");
     } else if (reason[0] != '\0' && strcmp(reason, "backoff") != 0 &&
@@ -320,13 +324,14 @@ static void explain_retry_now(const json_t *task)
 }
 
 /* POST the action @step ("/cancel" or "/retry") and print the task. The response does not show
- * whether the action had an effect. So the task is read first, and @explain warns if its earlier
- * state made the action ineffective. */
+ * whether the action had an effect. So the task is read first, and @explain warns if its states
+ * before and after show that the action was ineffective. */
 static enum cli_exit take_step(struct cli *cli, const char *step,
-                               void (*explain)(const json_t *task))
+                               void (*explain)(const json_t *task, const json_t *after))
 {
     struct client_request request = cli_request_for(cli, "GET", "tasks/", "");
     json_t *before;
+    json_t *after;
     enum cli_exit code = cli_send_for_json(cli, &request, &before, NULL);
 
     if (code != CLI_OK) {
@@ -336,9 +341,10 @@ static enum cli_exit take_step(struct cli *cli, const char *step,
     if (cli_given(cli->options, CLI_NOW)) {
         cli_set_json(&request, json_pack("{s:b}", "now", true));
     }
-    code = cli_show_row(cli, &request, cli_print_tasks);
+    code = cli_show_and_keep_row(cli, &request, cli_print_tasks, &after);
     if (code == CLI_OK) {
-        explain(before);
+        explain(before, after);
+        json_decref(after);
     }
     json_decref(before);
     return code;

@@ -105,7 +105,9 @@ export function taskButtons(ns, task) {
 		confirmAction({
 			title: `Cancel the task ${id}`,
 			ns,
-			text: [status === 'running' ? 'Its worker is asked to stop it within 30 s.' : 'It is cancelled immediately.', ' You can retry it later.'],
+			text: status === 'running'
+				? 'Its worker is asked to stop it within 30 s. You can retry it later, unless it still commits its effects.'
+				: 'It is cancelled immediately. You can retry it later.',
 			verb: 'Cancel task',
 			command: () => command(ns, 'task cancel', [id]),
 			async run() {
@@ -113,6 +115,8 @@ export function taskButtons(ns, task) {
 				return after.status === 'running' ? `The worker of ${id} was asked to stop.` : `${id} has the status ${after.status}.`
 			}
 		})
+	if (status === 'cancelled' && task.attempts?.some(it => it.error?.type === 'effects-kept'))
+		return h('p.detail', 'It committed its effects after it was cancelled, so it cannot be retried.')
 	return h(
 		'div.tools', status === 'failed' || status === 'cancelled'
 			? retry('Retry', task.steps ? 'continues after its stored steps' : 'starts over', undefined)

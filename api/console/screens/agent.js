@@ -37,7 +37,7 @@ function tasks({ ns, params }, agent, revision, status) {
 			['Task', it => [h('a', { href: linkWith({ task: it.id }) }, h('code', it.id)), h('span.detail', it.type)]],
 			['State', progressOf],
 			['Session', it => (it.session_id ? link('sessions', { ns, id: it.session_id }, h('code', it.session_id)) : '–')],
-			['Attempts', it => `${it.attempt} of ${it.max_attempts}`, 'number'],
+			['Attempts', it => `${it.attempt} of ${Math.max(it.max_attempts, it.attempt)}`, 'number'],
 			[hasEnded ? 'Ended' : 'Created', it => ago(it.ended_at ?? it.created_at), 'number']
 		],
 		none: empty(`No ${name.toLowerCase()} tasks`, 'To create a task:', command(ns, 'task create', [agent.id]))

@@ -22,7 +22,7 @@ function whyItWaits({ waiting, error, attempt, max_attempts, blocked_by, suspend
 	const { name, explanation } = reasonOf(waiting.reason)
 	const due =
 		waiting.until &&
-		` ${waiting.reason === 'backoff' ? `Attempt ${attempt + 1} of ${max_attempts} is due` : 'It can start'} in ${until(waiting.until)}.`
+		` ${waiting.reason === 'backoff' ? `Attempt ${attempt + 1} of ${Math.max(max_attempts, attempt + 1)} is due` : 'It can start'} in ${until(waiting.until)}.`
 	const other = waiting.task_id && [
 		' It waits for ', taskLink(waiting.task_id), blocked_by > 1 && ` and ${count(blocked_by - 1, 'other')}`, '.'
 	]
@@ -42,7 +42,7 @@ const errorOf = ({ error, holder }) => [
 function history(task) {
 	const { status, attempts = [], attempt, started_at, ended_at, error } = task
 	const ending = (/** @type {Attempt} */ it) =>
-		` ${it.error?.type === 'cancelled' ? 'was cancelled' : 'failed'}${it.started_at ? ` after ${between(it.started_at, it.ended_at)}` : ''}`
+		` ${['cancelled', 'effects-kept'].includes(it.error?.type ?? '') ? 'was cancelled' : 'failed'}${it.started_at ? ` after ${between(it.started_at, it.ended_at)}` : ''}`
 	const current = h('b', `Attempt ${attempt}`)
 	return h(
 		'ol.history', step('', 'Created', task.created_at),

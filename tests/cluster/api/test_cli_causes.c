@@ -200,15 +200,21 @@ static void each_node_counts_the_waits_for_a_provider(void **state)
 
 static void cancelling_a_running_task_is_explained(void **state)
 {
-    char poll[64];
+    char body[96];
 
     (void)state;
     expect_message("hf task create c --id slow", CLI_OK, NULL);
     expect(&answer, &clients[0], 201, "PUT", WORKER, NULL, "{\"ttl_ms\":300000}");
-    (void)snprintf(poll, sizeof poll, "{\"epoch\":%lld,\"holding\":{},\"take\":1}",
+    (void)snprintf(body, sizeof body, "{\"epoch\":%lld,\"holding\":{},\"take\":1}",
                    (long long)json_integer_value(json_object_get(answer.body, "epoch")));
-    expect(&answer, &clients[0], 200, "POST", WORKER "/poll", NULL, poll);
+    expect(&answer, &clients[0], 200, "POST", WORKER "/poll", NULL, body);
+    (void)snprintf(body, sizeof body, "{\"epoch\":%lld,\"error\":{\"type\":\"effects-kept\"}}",
+                   (long long)json_integer_value(json_object_get(
+                       json_array_get(json_object_get(answer.body, "tasks"), 0), "epoch")));
     expect_message("hf task cancel slow", CLI_OK, "keeps running until its worker stops it");
+
+    expect(&answer, &clients[0], 200, "POST", TASKS "/slow/fail", NULL, body);
+    expect_message("hf task retry slow", CLI_OK, "committed its effects after it was cancelled");
 }
 
 static void a_schedule_is_shown_with_its_task(void **state)

@@ -157,6 +157,18 @@ test('only a task in its backoff after an outage is waiting for its provider', a
   await shows(page.getByRole('row', { name: 'other-error' }), 'Between attempts')
 })
 
+test('a cancelled task that has committed its effects offers no retry', async () => {
+  const steps = stepsFor('refund')
+  await steps.create({})
+  const [{ epoch }] = await (await steps.worker()).take(1)
+  await cluster.api('POST', `${NS}/tasks/refund/cancel`)
+  await cluster.api('POST', `${NS}/tasks/refund/fail`, { epoch, error: { type: 'effects-kept' } })
+
+  await visit(page, 'agents?ns=default&id=refund&task=refund')
+  await shows(page.getByRole('complementary'), 'It committed its effects after it was cancelled')
+  assert.equal(await page.getByRole('button', { name: 'Retry', exact: true }).count(), 0)
+})
+
 test('the newest 20 tasks are examined', async () => {
   await fail('dan', 'old', OUTAGE)
   await create('dan', ...Array.from({ length: 19 }, (_, i) => `dan-${i}`))

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "storage/schema/feature.h"
 #include "storage/schema/old_levels.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/attempts.h"
@@ -193,6 +194,41 @@ static void a_cancelled_attempt_does_not_get_an_earlier_error(void **state)
     assert_int_equal(history.attempts[1].error_message.size, 0);
 }
 
+/* Cancel the running task t, let its worker end it with @error_type, and retry it. */
+static enum task_status status_after_retry(struct execution_fixture *f, unsigned level,
+                                           const char *error_type)
+{
+    const struct operation fail = {.kind = OPERATION_TASK_FAIL,
+                                   .task = {.id = slice_of_string("t"),
+                                            .epoch = start(f, begin(f, level, 3)),
+                                            .error_type = slice_of_string(error_type)}};
+
+    assert_int_equal(task_step(f, OPERATION_TASK_CANCEL, "t", 0), OUTCOME_OK);
+    assert_int_equal(execution_run(f, &fail), OUTCOME_OK);
+    assert_int_equal(task_step(f, OPERATION_TASK_RETRY, "t", 0), OUTCOME_OK);
+    expect_only(f, error_type);
+    return task_row_of(f, "t").status;
+}
+
+static void a_retry_leaves_a_task_that_has_committed_its_effects(void **state)
+{
+    assert_int_equal(
+        status_after_retry(*state, FEATURE_LEVEL_EFFECTS_ONCE, TASK_ERROR_EFFECTS_KEPT),
+        TASK_CANCELLED);
+}
+
+static void a_retry_restarts_a_cancelled_task_with_another_error(void **state)
+{
+    assert_int_equal(status_after_retry(*state, FEATURE_LEVEL_EFFECTS_ONCE, "Broken"), TASK_QUEUED);
+}
+
+static void level_7_restarts_a_task_that_has_committed_its_effects(void **state)
+{
+    assert_int_equal(
+        status_after_retry(*state, FEATURE_LEVEL_EFFECTS_ONCE - 1, TASK_ERROR_EFFECTS_KEPT),
+        TASK_QUEUED);
+}
+
 static void a_replaced_task_loses_the_errors_of_its_old_payload(void **state)
 {
     struct execution_fixture *f = *state;
@@ -232,6 +268,9 @@ int main(void)
         TEST(a_lost_worker_is_kept_until_it_returns),
         TEST(a_successor_that_leaves_does_not_remove_the_loss),
         TEST(a_cancelled_attempt_does_not_get_an_earlier_error),
+        TEST(a_retry_leaves_a_task_that_has_committed_its_effects),
+        TEST(a_retry_restarts_a_cancelled_task_with_another_error),
+        TEST(level_7_restarts_a_task_that_has_committed_its_effects),
         TEST(a_replaced_task_loses_the_errors_of_its_old_payload),
         TEST(erasing_the_user_removes_them),
     };

@@ -246,6 +246,7 @@ static unsigned check(struct model *m)
     unsigned started[sizeof lanes / sizeof *lanes] = {0};
     unsigned active[sizeof lanes / sizeof *lanes] = {0};
     bool has_waiting[sizeof lanes / sizeof *lanes] = {false};
+    bool has_suspects = m->f->execution.feature_level >= FEATURE_LEVEL_SUSPECTS;
     unsigned unfinished = 0;
 
     for (unsigned i = 0; i < m->n_tasks; i++) {
@@ -254,6 +255,7 @@ static unsigned check(struct model *m)
 
         (void)snprintf(id, sizeof id, "t%u", i);
         row = task_row_of(m->f, id);
+        assert_true(row.attempt <= row.max_attempts + (has_suspects && row.max_attempts > 1));
         if (row.status != TASK_QUEUED && row.status != TASK_RUNNING) {
             continue;
         }
