@@ -57,7 +57,6 @@ async function digest({ session_id, user_id, effects }) {
 }
 
 const handlers = { answer, remember, digest }
-const options = { concurrency: 32, ttl_ms: 5000, outage_ms: 900_000 }
-const worker = hf.worker('assistant', (task) => handlers[task.type](task), options)
+const worker = hf.worker('assistant', (task) => handlers[task.type](task), { concurrency: 32, ttl_ms: 5000 })
 process.once('SIGTERM', () => worker.close())
 await worker.done

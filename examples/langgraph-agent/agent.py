@@ -11,7 +11,7 @@ from langchain_core.messages import AIMessageChunk, BaseMessage, RemoveMessage, 
 from langchain_core.runnables import RunnableConfig
 from langchain_openai import ChatOpenAI
 from langgraph.graph import START, MessagesState, StateGraph
-from openai import APIStatusError
+from openai import APIConnectionError, APIStatusError
 from pydantic import SecretStr
 
 from holdfast_client import AsyncHoldfast, AsyncTask, DraftWriter, Fail, flag_outage
@@ -37,6 +37,7 @@ def model_for(question: str, notes: list[str]) -> BaseChatModel:
             model=os.environ["MODEL"],
             api_key=key,
             max_retries=0,  # Holdfast retries instead; the waiting task holds no worker slot.
+            use_responses_api=False,
             stream_chunk_timeout=None,  # No limit: a reasoning model can be silent for minutes.
         )
     text = "\n\n".join([f"You wrote: “{question[:200]}”", *notes, FAKE])
@@ -47,13 +48,21 @@ async def ask(model: BaseChatModel, messages: list[BaseMessage]) -> BaseMessage:
     """Calls the model. Users see a Fail's message, so the provider's details go only to the log."""
     try:
         async with asyncio.timeout(MODEL_TIMEOUT_S):
-            return await model.ainvoke(messages)
+            reply = await model.ainvoke(messages)
     except TimeoutError as error:
         raise Fail("the model has not answered in time") from error
     except APIStatusError as error:
         status = error.status_code
         retry = status in (408, 429) or status >= 500
         raise Fail(f"the model's server returned status {status}", retry=retry) from error
+    except APIConnectionError as error:
+        raise Fail("the model's server cannot be reached") from error
+    except Exception as error:
+        raise Fail("the model has reported an error") from error
+    # LangChain also returns normally if the stream has ended early.
+    if isinstance(model, ChatOpenAI) and not reply.response_metadata.get("finish_reason"):
+        raise Fail("the model has not finished its answer")
+    return reply
 
 
 async def call_model(state: MessagesState, config: RunnableConfig) -> dict[str, Any]:
@@ -131,4 +140,4 @@ def ask_for_approval(task: AsyncTask, note: str) -> None:
 
 
 logging.basicConfig()
-hf.worker("langgraph", answer, concurrency=32, ttl_ms=5000, outage_ms=900_000).run()
+hf.worker("langgraph", answer, concurrency=32, ttl_ms=5000).run()

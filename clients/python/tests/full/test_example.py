@@ -43,6 +43,10 @@ class Model(BaseHTTPRequestHandler):
         if not is_ok:
             self.wfile.write(b'{"error": {"message": "a secret detail"}}')
             return
+        if self.server.endings:
+            self.send_text("Half", None)
+            self.wfile.write(self.server.endings.pop(0))
+            return
         if self.server.echoes:
             self.server.answered_at.append(time.monotonic())
             self.send_text(f"re: {body['messages'][-1]['content']}", "stop")
@@ -240,6 +244,7 @@ def fresh_model(model):
     model.requests, model.status = [], 200
     model.retry_after, model.empty_answers = "soon", 0
     model.echoes, model.answered_at = False, []
+    model.endings = []  # Each ends one response after its first word.
 
 
 def finish(chat, model, number):
@@ -310,6 +315,28 @@ def test_an_empty_answer_is_not_stored(example, model):
     chat = Chat(example, "One")
     assert finish(chat, model, 2).attempt == 2
     assert chat.texts() == chat.thread() == ["One", "Answer 2 ends"]
+
+
+def error_event(type):
+    return f"data: {json.dumps({'error': {'type': type, 'message': 'key sk-secret'}})}\n\n".encode()
+
+
+@pytest.mark.parametrize(
+    ("ending", "error"),
+    [
+        (b"", TaskError("Fail", "the model has not finished its answer")),
+        (
+            error_event("invalid_request_error"),
+            TaskError("Fail", "the model has reported an error"),
+        ),
+        (error_event("server_error"), TaskError("outage", "the model has reported an error")),
+    ],
+)
+def test_a_stream_that_ends_early_is_tried_again(example, model, ending, error):
+    model.endings, model.echoes = [ending], True
+    chat = Chat(example, "One")
+    assert [each.error for each in chat.await_end().attempts] == [error]
+    assert chat.texts() == chat.thread() == ["One", "re: One"]
 
 
 def test_an_answer_survives_the_death_of_the_leader(example, model):

@@ -207,6 +207,23 @@ test("a model's error is shown, and an answer that is cut off is written again",
   assert.match((await endsWith(ann, 'question', 'answer'))[1].text, /end$/)
 })
 
+test("an error inside a stream is tried again, and the provider's text is not stored", async () => {
+  await newChat(ann, 'Hello')
+  for (const type of ['invalid_request_error', 'server_error']) {
+    await showsDraft(ann)
+    const next = model.requests.length + 1
+    model.hangUp({ error: { type, message: 'key sk-secret' } })
+    await showsDraft(ann, `Answer ${next}:`)
+  }
+  const { attempts } = await example.hf.tasks.get((await newestTask(ann)).id)
+  assert.deepEqual(
+    attempts.map(({ error }) => error),
+    ['Fail', 'outage'].map((type) => ({ type, message: 'the model has reported an error' })),
+  )
+  model.finish()
+  assert.match((await endsWith(ann, 'question', 'answer'))[1].text, /end$/)
+})
+
 test('the next attempt waits for Retry-After, in seconds or as a date, up to a minute', async () => {
   for (const after of ['1800', new Date(Date.now() + 1800_000).toUTCString()]) {
     Object.assign(model, { status: 429, headers: { 'retry-after': after } })

@@ -116,7 +116,7 @@ export async function startModel() {
     status: 200,
     finish: () =>
       waiting.splice(0).forEach((res) => res.end(`${chunk({ content: ' 🙂 end' }, 'stop')}data: [DONE]\n\n`)),
-    hangUp: () => waiting.splice(0).forEach((res) => res.end()),
+    hangUp: (last) => waiting.splice(0).forEach((res) => res.end(last && `data: ${JSON.stringify(last)}\n\n`)),
   }
   return model
 }
