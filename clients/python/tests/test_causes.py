@@ -2,20 +2,24 @@
 
 import asyncio
 import errno
+import json
 import pickle
 import socket
 import ssl
 import tarfile
 import time
 from email.utils import formatdate
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 
 from holdfast_client import Fail, InvalidArgument, RunEnded, Unavailable, flag_outage
 from holdfast_client._causes import explained
-from holdfast_client._outages import outage_of
+from holdfast_client._outages import Outage, flag_broken_stream, outage_of
 from worker_lib import StatusError, caused
+
+VECTORS = json.loads((Path(__file__).parents[2] / "outages.json").read_bytes())
 
 
 def is_flagged(error):
@@ -94,6 +98,45 @@ def test_rule_38_connections_timeouts_and_overloads_are_flagged(error):
 )
 def test_rule_38_other_errors_are_not_flagged(error):
     assert not is_flagged(error)
+
+
+def error_for(provider, status, headers, body):
+    """The error in which the provider's SDK reports a response of outages.json."""
+    error = Exception(f"{status} {body}")
+    error.response = SimpleNamespace(status_code=status, headers=headers)
+    if provider == "bedrock":
+        error.response = {"Error": {"Code": body["name"], "Message": body["message"]}}
+        error.response["ResponseMetadata"] = {"HTTPStatusCode": status}
+    elif provider == "google":
+        error.code, error.status = body["error"]["code"], body["error"]["status"]
+    else:
+        error.body = body["error"] if provider == "openai" else body
+    return error
+
+
+@pytest.mark.parametrize("vector", VECTORS, ids=lambda each: f"{each['provider']}: {each['name']}")
+def test_rule_38_the_vectors(vector):
+    error = error_for(*(vector[name] for name in ("provider", "status", "headers", "body")))
+    expected = vector["outage"] and Outage(**vector["outage"])
+    assert outage_of(flag_outage(caused(Fail(), error))) == expected
+
+
+def test_rule_38_botocore_and_litellm_keep_details_in_their_own_attributes():
+    unreachable = Exception("Could not connect to the endpoint URL")
+    unreachable.kwargs = {"error": refused()}
+    assert outage_of(flag_outage(unreachable)) == Outage(0)
+    cut = type("ProtocolError", (type("HTTPError", (Exception,), {}),), {})()
+    assert outage_of(flag_outage(cut)) == Outage(0, is_broken=True)
+    limited = StatusError(429, litellm_response_headers={"retry-after": "7"})
+    assert outage_of(flag_outage(limited)) == Outage(7000)
+
+
+def test_rule_38_a_call_is_broken_if_it_may_have_reached_the_model():
+    marked = flag_broken_stream(StatusError(503))
+    errors = refused(), OSError(errno.ETIMEDOUT, ""), ConnectionResetError(), TimeoutError(), marked
+    assert [outage_of(flag_outage(each)).is_broken for each in errors] == [False] * 2 + [True] * 3
+    assert outage_of(ExceptionGroup("", [flag_outage(refused()), marked])).is_broken
+    assert outage_of(flag_broken_stream(StatusError(400))) is None
 
 
 def test_rule_38_a_bug_during_the_handling_of_an_outage_is_not_flagged():

@@ -1,4 +1,4 @@
-"""Waiting for a provider, isolating suspects, and printing failures, with fake nodes."""
+"""Waiting for a provider and printing failures, with fake nodes."""
 
 import errno
 import logging
@@ -38,10 +38,6 @@ def task(id="t", attempt=1, max_attempts=3, **fields):
     }
 
 
-def suspect(id, attempt=3, max_attempts=3, type="worker-lost"):
-    return task(id, attempt, max_attempts, error={"type": type, "message": ""})
-
-
 def history(*attempts):
     """Each attempt is its error's type, and how many milliseconds before this run it ended."""
     entries = [{"ended_at": at(-ms), "error": {"type": type}} for type, ms in attempts]
@@ -59,7 +55,7 @@ async def ending(fake):
 
 
 async def ending_after(fake, error, given, stored=None, **options):
-    w = await start(fake, **{"outage_ms": 900_000} | options)
+    w = await start(fake, **options)
     await w.poll(given)
     if stored is not None:
         assert w.tasks == []
@@ -71,28 +67,17 @@ async def ending_after(fake, error, given, stored=None, **options):
     return sent
 
 
-@pytest.mark.parametrize("name", ["outage_ms", "isolate_ms"])
-def test_the_options_are_checked(fake, name):
+def test_outage_ms_is_checked(fake):
     for value in 0, math.inf:
-        fake.client().worker("a", print, **{name: value})
+        fake.client().worker("a", print, outage_ms=value)
     for value in -1, math.nan, "1":
-        with pytest.raises(InvalidArgument, match=name):
-            fake.client().worker("a", print, **{name: value})
+        with pytest.raises(InvalidArgument, match="outage_ms"):
+            fake.client().worker("a", print, outage_ms=value)
 
 
-async def test_without_the_options_a_worker_neither_reads_nor_waits_nor_isolates(fake):
-    w = await start(fake, concurrency=4)
-    await w.poll(suspect("a"), suspect("b"), task("c", 2, error={"type": "outage"}))
-    assert await w.poll() == {
-        "epoch": 5,
-        "holding": dict.fromkeys("abc", 7),
-        "take": 1,
-        "wait_ms": 2000,
-    }
-    for end in w.ends:
-        end.set_exception(down(headers={"Retry-After": "9"}))
-    assert [await ending(fake) for _ in range(3)] == [FAILS] * 3
-    await fake.expect_no("^(?!.*/poll$)")
+async def test_with_an_outage_ms_of_0_a_worker_neither_reads_nor_waits(fake):
+    error, given = down(headers={"Retry-After": "9"}), task(attempt=2, error={"type": "outage"})
+    assert await ending_after(fake, error, given, outage_ms=0) == FAILS
 
 
 # --- Waiting ---
@@ -114,7 +99,9 @@ async def test_without_the_options_a_worker_neither_reads_nor_waits_nor_isolates
         # The wait ends, and the task keeps its other attempts.
         (2, 3, [("outage", 899_999)], ("release", {"delay_ms": 18_000})),
         (2, 3, [("outage", 900_000)], FAILS),
-        (4, 12, [("outage", 900_000), ("StatusError", 20), ("outage", 10)], FAILS),
+        (3, 12, [("outage", 900_000), ("StatusError", 20)], FAILS),
+        # The newest wait counts.
+        (3, 12, [("outage", 900_000), ("outage", 10)], ("release", {"delay_ms": 1200})),
         # An outage before a retry or a stored step belongs to an earlier wait.
         (2, 3, [("outage", 900_000), ("KeyError", 10)], BEGINS_WAIT),
         # In the last attempt, the wait began with the newest entry if none is an outage.
@@ -178,7 +165,7 @@ async def test_rule_39_a_task_that_cannot_be_read_is_not_waiting(fake, caplog, a
 
 @pytest.mark.parametrize("reason", ["cancelled", "gone"])
 async def test_rule_39_a_stopped_task_does_not_wait(fake, reason):
-    w = await start(fake, outage_ms=900_000)
+    w = await start(fake)
     await w.poll(task())
     await w.poll(t=reason)
     w.ends[0].set_exception(flag_outage(TimeoutError()))
@@ -189,7 +176,7 @@ async def test_rule_39_a_stopped_task_does_not_wait(fake, reason):
 
 @pytest.mark.parametrize("reason", ["cancelled", "gone", "closed"])
 async def test_rule_39_a_task_that_stops_during_the_read_never_starts(fake, reason):
-    w = await start(fake, outage_ms=900_000)
+    w = await start(fake)
     await w.poll(task(attempt=2))
     reading = await fake.take(READ)
     assert (await w.poll())["holding"] == {"t": 7}
@@ -216,7 +203,7 @@ async def test_rule_39_a_step_waits_in_the_last_attempt_and_a_stored_step_ends_t
             await task.step("tool", lambda _: "paid")
         await task.step("model", lambda _: throw(down()))
 
-    w = await start(fake, handler=handle, outage_ms=900_000)
+    w = await start(fake, handler=handle)
     await w.poll(task(attempt=3))
     await fake.answer(READ, history(("outage", 20_000), ("worker-lost", 10)))
     if stores_step:
@@ -228,78 +215,48 @@ async def test_rule_39_a_step_with_retry_options_does_not_wait(fake):
     async def handle(task):
         await task.step("model", lambda _: throw(down()), backoff_ms=7)
 
-    w = await start(fake, handler=handle, outage_ms=900_000)
+    w = await start(fake, handler=handle)
     await w.poll(task())
     [record] = (await fake.answer("transactions", STORED)).body["ops"]
     assert record["body"]["value"]["error"] == FAILS[1]["error"]
     assert await ending(fake) == ("fail", FAILS[1] | {"delay_ms": 7})
 
 
-# --- Suspects ---
-
-
-async def take_of_next_poll(w):
-    await w.poll()  # This one was sent earlier.
-    body = await w.poll()
-    return body["take"], body["wait_ms"]
+@pytest.mark.parametrize(
+    ("waited_ms", "delay_ms"), [(100_000, 120_000), (600_000, 300_000), (899_999, 18_000)]
+)
+async def test_rule_39_after_a_broken_stream_the_delay_is_the_time_waited(
+    fake, waited_ms, delay_ms
+):
+    error, stored = flag_outage(ConnectionResetError()), history(("outage", waited_ms))
+    sent = await ending_after(fake, error, task(attempt=2), stored)
+    assert sent == ("release", {"delay_ms": delay_ms})
 
 
 @pytest.mark.parametrize(
-    ("fields", "is_suspect"),
-    [
-        ((3, 3), True),
-        ((4, 4), True),
-        ((2, 2), False),
-        ((3, 4), False),
-        ((3, 3, "timeout"), False),
-    ],
+    ("run_ms", "max_attempts", "expected"),
+    [(499, 3, FAILS), (501, 3, BEGINS_WAIT), (501, 2, FAILS)],
 )
-async def test_rule_40_a_suspect_was_lost_and_is_in_its_last_attempt(fake, fields, is_suspect):
-    w = await start(fake, concurrency=4, isolate_ms=10_000)
-    await w.poll(suspect("a", *fields))
-    assert len(w.tasks) == 1
-    assert await take_of_next_poll(w) == ((0, 200) if is_suspect else (3, 2000))
+async def test_rule_39_a_run_of_half_of_outage_ms_begins_a_new_wait(
+    fake, run_ms, max_attempts, expected
+):
+    w = await start(fake, outage_ms=1000)
+    await w.poll(task("t", 2, max_attempts))
+    await fake.answer(READ, history(("outage", 5000)))
+    await fake.tick(run_ms)
+    w.ends[0].set_exception(down())
+    assert await ending(fake) == expected
 
 
-async def test_rule_40_a_suspect_starts_when_the_others_are_released(fake):
-    w = await start(fake, concurrency=8, isolate_ms=10_000)
-    await w.poll(suspect("a"), task("usual"), suspect("b"))
-    await w.poll(suspect("late"))
-    for id in "b", "late":
-        assert [each.id for each in w.tasks] == ["usual"]
-        assert (await fake.answer(f"tasks/{id}/release")).body == {"epoch": 7, "delay_ms": 200}
-    assert [each.id for each in w.tasks] == ["usual", "a"]
+@pytest.mark.parametrize("error", [None, Fail("drained", retry=False)])
+async def test_an_integration_can_release_a_task_whatever_its_outcome(fake, error):
+    async def handle(task):
+        task.effects.items.put("discarded", 1)
+        task._run.must_release = True
+        return throw(error) if error else "sorry"
 
-    w.ends[1].set_result(None)
-    assert await take_of_next_poll(w) == (0, 200)
-    await fake.answer("tasks/a/complete")
-    assert await take_of_next_poll(w) == (7, 2000)
-
-
-async def test_rule_40_isolation_lasts_for_isolate_ms_from_the_start_of_the_handler(fake):
-    w = await start(fake, "busy", prefetch=3, isolate_ms=1000)
-    await w.poll(suspect("a"))
-    await fake.tick(1500)
-    assert await take_of_next_poll(w) == (0, 200)
-    w.ends[0].set_result(None)
-    await fake.answer("tasks/busy/complete")
-    await fake.tick(999)
-    assert await take_of_next_poll(w) == (0, 200)
-    await fake.tick(1)
-    assert await take_of_next_poll(w) == (3, 2000)
-
-    await w.poll(suspect("b"))
-    w.ends[1].set_result(None)
-    await fake.answer("tasks/a/complete")  # That does not end the isolation of the next one.
-    assert await take_of_next_poll(w) == (0, 200)
-
-
-async def test_rule_40_a_suspect_that_is_stopped_before_its_start_ends_the_isolation(fake):
-    w = await start(fake, concurrency=2, isolate_ms=10_000)
-    await w.poll(suspect("a"), suspect("b"))
-    await w.poll(a="gone")
-    await fake.answer("tasks/b/release")
-    assert (await take_of_next_poll(w), w.tasks) == ((2, 2000), [])
+    await start(fake, "t", handler=handle)
+    assert await ending(fake) == ("release", {})
 
 
 # --- Printing ---

@@ -37,6 +37,8 @@ def test_last_requests(hf, is_child, has_effects, throws, requests):
     has_failed = any(each.error and each.error.type == "effects-kept" for each in task.attempts)
     sent = ["effects"] * bool(hf.items.get("k")) + ["fail" if has_failed else "release"]
     assert (task.status, sent) == ("cancelled", requests)
+    if not is_child:
+        assert hf.tasks.retry(task.id).status == ("cancelled" if has_failed else "queued")
 
 
 async def perform(task, call):

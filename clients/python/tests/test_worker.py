@@ -242,7 +242,7 @@ async def test_rule_25_a_cancelled_handler_keeps_its_effects_only_if_it_returns(
     w.ends[0].set_result(None)
     assert [op["path"] for op in (await fake.answer(OF_A_TASK)).body["ops"]] == [
         "items/half",
-        "tasks/a/release",
+        "tasks/a/fail",
     ]
     w.ends[1].cancel()
     assert (await fake.answer(OF_A_TASK)).line == "POST tasks/b/release"

@@ -16,7 +16,7 @@ const PARENTS_AT_ONCE = 16
 export const DEEPEST_RESULT = 58
 
 /** A child sends this with its effects after a cancellation. It stays `cancelled`, and its `attempts` keep the type. */
-export const EFFECTS_KEPT = { type: 'effects-kept', message: 'the handler returned after its cancellation' }
+export const EFFECTS_KEPT = { type: 'effects-kept', message: 'the task was cancelled, but its effects were committed' }
 
 export type ChildStatus = 'succeeded' | 'failed' | 'cancelled' | 'timed_out'
 

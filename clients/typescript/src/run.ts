@@ -16,7 +16,6 @@ import { OUTAGE_TYPE, readWaitingTime, waitAfter, type OutageWait } from './outa
 import type { RunningStep } from './step-body.js'
 import { failureAfterRefusal, labelOf, misuse, type StepOptions } from './step-rules.js'
 import { STEPS, Steps, type Ending, type Suspension } from './steps.js'
-import type { Suspects } from './suspects.js'
 import {
   Fail,
   HandlerStuck,
@@ -90,7 +89,6 @@ export interface RunContext {
   complete(run: Run, end: Operation): Promise<void>
   describeError?: (error: unknown, task: Task) => ErrorFields
   outage_ms: number
-  suspects: Suspects
   /** Aborts when the worker sends nothing more. */
   silenced: AbortSignal
   /** The worker is closing, and begins no more steps. */
@@ -213,28 +211,21 @@ export class Run {
     return undefined
   }
 
-  get #mayBeWaiting(): boolean {
-    return this.#context.outage_ms > 0 && this.row.attempt > 1
-  }
-
-  /** Resolves when the handler may start, or when the run is stopped. Never rejects. */
-  async #prepare(): Promise<void> {
-    const { cluster, suspects } = this.#context
+  /** Resolves early if the run is stopped. Never rejects. */
+  async #readWaitingTime(): Promise<void> {
+    const { cluster } = this.#context
     const signal = this.#signal()
     try {
-      if (this.#mayBeWaiting) this.#waited_ms = await readWaitingTime(cluster, this.row, signal)
+      this.#waited_ms = await readWaitingTime(cluster, this.row, signal)
     } catch (error) {
       if (!signal.aborted) cluster.report(error)
     }
-    if (!suspects.isChosen(this.row)) return
-    await cluster.nextTurn() // The worker first releases the other suspects of the same poll.
-    await suspects.untilAlone(signal)
   }
 
   /** Calls `onReturn` when the run's slot is free, and resolves when the nodes have acknowledged its end. Never rejects. */
   async execute(onReturn: () => void): Promise<void> {
-    if (this.#mayBeWaiting || this.#context.suspects.isChosen(this.row)) {
-      await this.#prepare()
+    if (this.#context.outage_ms > 0 && this.row.attempt > 1) {
+      await this.#readWaitingTime()
       if (this.stop_reason !== undefined) {
         onReturn()
         return this.decline()
@@ -266,10 +257,10 @@ export class Run {
   }
 
   /** Gives back a task whose handler has not started. Never rejects. */
-  async decline(delay_ms?: number): Promise<void> {
+  async decline(): Promise<void> {
     this.state = 'ending'
     if (this.#isAbandoned) return
-    const release = this.#request('release', { delay_ms })
+    const release = this.#request('release', {})
     await this.#context.completions.send([release]).catch((error: unknown) => this.#endAfterRefusal(error))
   }
 
@@ -392,9 +383,9 @@ export class Run {
     return this.#request('complete', { result })
   }
 
-  /** The type `effects-kept` keeps a retried parent from starting this child again. */
+  /** After the type `effects-kept`, neither `retry` nor a retried parent starts the task again. */
   #endOfCancelled(hasEffects: boolean): Operation {
-    return hasEffects && this.row.parent ? this.#request('fail', { error: EFFECTS_KEPT }) : this.#request('release', {})
+    return hasEffects ? this.#request('fail', { error: EFFECTS_KEPT }) : this.#request('release', {})
   }
 
   async #succeed(result: unknown): Promise<void> {

@@ -7,7 +7,6 @@ import { KnownError } from './errors.js'
 import { DEFAULT_TTL_MS, Instance, MOST_HELD, type InstanceContext } from './instance.js'
 import { sendEnd, type Handler } from './run.js'
 import { Slots } from './slots.js'
-import { Suspects } from './suspects.js'
 import { after, now, within } from './time.js'
 import type { ErrorFields, Task } from './types.js'
 
@@ -28,8 +27,6 @@ export interface WorkerOptions {
   grace_ms?: number
   /** How long a task waits for its model provider after an error that `flagOutage` has flagged; 900 000 by default. */
   outage_ms?: number
-  /** How long the worker takes no tasks after it has started one that may have killed two workers; 0 by default. */
-  isolate_ms?: number
   /** Shown with the instance. */
   address?: string
   metadata?: Record<string, string>
@@ -58,7 +55,6 @@ const checkOptions = is.object({
   ttl_ms: is.integer(1000, 300_000),
   grace_ms: is.limit_ms,
   outage_ms: is.limit_ms,
-  isolate_ms: is.limit_ms,
   address: is.text,
   metadata: is.metadata,
   describeError: is.callback,
@@ -105,7 +101,6 @@ export class Worker {
       completions: new Completions((operation) => sendEnd(context, operation), cluster.nextTurn),
       describeError: options.describeError,
       outage_ms: options.outage_ms ?? 900_000,
-      suspects: new Suspects(options.isolate_ms ?? 0),
       silenced: this.#ending.signal,
       isLeaving: () => now() >= this.#last_step_at,
       slots: new Slots(cluster, concurrency, ttl_ms),

@@ -1,13 +1,17 @@
-// Rules 14 and 38 to 40 on fake nodes. full/ai-outages.test.js has real nodes and providers.
+// Rules 14, 38 and 39 on fake nodes. full/ai-outages.test.js has real nodes and providers.
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 
 import { Fail, Unavailable, flagOutage } from 'holdfast-client'
 
-import { OF_A_TASK, POLL, row, start } from './lib/fake-worker.js'
+import { flagBrokenStream, outageOf } from '../dist/esm/causes.js'
+import { isLeaving, releaseAtEnd } from '../dist/esm/run.js'
+import { OF_A_TASK, row, start } from './lib/fake-worker.js'
 import { problem } from './lib/fake.js'
 
 const READ = /^GET tasks\/t$/
+const VECTORS = JSON.parse(readFileSync(new URL('../../outages.json', import.meta.url)))
 const STARTED = Date.parse('2027-01-01T12:00:00Z')
 const OUTAGE_MS = 900_000
 
@@ -19,18 +23,17 @@ const task = (fields) => ({ ...row('t'), agent_id: 'a', attempt: 1, max_attempts
 const ended = (type, ago_ms) => ({ error: { type }, ended_at: new Date(STARTED - ago_ms).toISOString() })
 
 /** Runs one attempt whose handler throws the error. Returns the request that ends it, as `{ end, ...body }`. */
-async function endOf(
-  t,
-  error,
-  { attempts = [], random = 0, options = { outage_ms: OUTAGE_MS }, handler, ...fields } = {},
-) {
-  handler ??= () => Promise.reject(flagOutage(error))
+async function endOf(t, error, { attempts = [], random = 0, options = {}, run_ms, handler, ...fields } = {}) {
+  handler ??= async () => {
+    if (run_ms) await new Promise((resolve) => setTimeout(resolve, run_ms))
+    throw flagOutage(error)
+  }
   const { fake, poll } = await start(t, { ...options, handler }, { random })
   const given = task({ attempt: attempts.length + 1, started_at: new Date(STARTED).toISOString(), ...fields })
   await poll([given])
-  if (options.outage_ms && given.attempt > 1)
+  if (options.outage_ms !== 0 && given.attempt > 1)
     await fake.answer(READ, Array.isArray(attempts) ? { status: 200, json: { attempts } } : attempts)
-  await fake.tick()
+  await fake.tick(run_ms)
   const { line, body } = await fake.take(OF_A_TASK)
   await fake.expectNo(/^GET/)
   return { end: line.split('/').at(-1), ...body }
@@ -92,6 +95,40 @@ for (const [name, others, type] of [
   })
 }
 
+/** The errors in which a provider's own SDK and the AI SDK report a response of outages.json. */
+function errorsFor({ provider, status, headers, body }) {
+  const text = JSON.stringify(body)
+  const refusal = status === 200 ? {} : { status, headers }
+  const own = {
+    openai: () => errorWith({ ...refusal, ...body.error, error: body.error }),
+    anthropic: () => errorWith({ ...refusal, error: body }, text),
+    google: () => (status === 200 ? body : errorWith({ status }, text)),
+    bedrock: () => errorWith({ name: body.name, $metadata: { httpStatusCode: status } }, body.message),
+  }[provider]()
+  const ofAiSdk = errorWith({ statusCode: status, responseHeaders: headers, responseBody: text }, body.error?.message)
+  return status === 200 ? [own] : [own, ofAiSdk]
+}
+
+for (const vector of VECTORS) {
+  test(`rule 38: outages.json: ${vector.provider}: ${vector.name}`, () => {
+    const expected = vector.outage && { retry_after_ms: vector.outage.retry_after_ms, isBroken: vector.outage.is_broken }
+    for (const error of errorsFor(vector)) assert.deepEqual(outageOf(flagOutage(causedBy(error))) ?? null, expected)
+  })
+}
+
+test('rule 38: a call is broken if it may have reached the model', () => {
+  const isBroken = (error) => outageOf(flagOutage(error))?.isBroken
+  const codes = ['ECONNREFUSED', 'UND_ERR_CONNECT_TIMEOUT', 'ECONNRESET', 'UND_ERR_SOCKET', 'UND_ERR_BODY_TIMEOUT']
+  assert.deepEqual(
+    codes.map((code) => isBroken(causedBy({ code }))),
+    [false, false, true, true, true],
+  )
+  assert.equal(isBroken(new DOMException('late', 'TimeoutError')), true)
+  assert.equal(isBroken(flagBrokenStream(status(503))), true)
+  assert.equal(isBroken(flagBrokenStream(status(400))), undefined)
+  assert.equal(isBroken(new AggregateError([flagOutage(status(503)), flagBrokenStream(status(503))])), true)
+})
+
 const CLOSED = '(UND_ERR_SOCKET: the other side closed the connection)'
 for (const [message, code, stored] of [
   ['terminated', 'UND_ERR_SOCKET', `terminated ${CLOSED}`],
@@ -103,7 +140,7 @@ for (const [message, code, stored] of [
 ]) {
   test(`rule 38: "${message}" with the code ${code} is stored as "${stored}"`, async (t) => {
     const error = new TypeError(message, { cause: errorWith({ code }, 'at 10.0.0.1') })
-    assert.deepEqual((await endOf(t, error, { options: {} })).error, { type: 'TypeError', message: stored })
+    assert.deepEqual((await endOf(t, error, { options: { outage_ms: 0 } })).error, { type: 'TypeError', message: stored })
   })
 }
 
@@ -119,6 +156,8 @@ const AS_USUAL = { end: 'fail', error: { type: 'Error', message: 'Overloaded' } 
 const waited = (ms) => ({ attempts: [ended('outage', ms)] })
 const asking = (headers) => ({ error: status(429, { headers }) })
 const lost = (ago_ms) => ended('worker-lost', ago_ms)
+const lasting = (run_ms) => ({ run_ms, options: { outage_ms: 1000 } })
+const CUT = { error: causedBy({ code: 'UND_ERR_SOCKET' }) }
 const WAITING = {
   'the first error begins the wait': [{}, BEGINS()],
   'the random factor is below 2': [{ random: 0.9999 }, BEGINS(2000)],
@@ -145,7 +184,15 @@ const WAITING = {
     { ...waited(1), error: new Fail('no', { retry: false, cause: status(503) }) },
     { end: 'fail', error: { type: 'Fail', message: 'no' }, retry: false },
   ],
-  'without outage_ms, the task is not read, and fails as usual': [{ ...waited(1), options: {} }, AS_USUAL],
+  'with an outage_ms of 0, the task is not read, and fails': [{ ...waited(1), options: { outage_ms: 0 } }, AS_USUAL],
+  'after a broken stream, the delay is the time waited': [{ ...waited(100_000), ...CUT }, WAITS(100_000)],
+  'that delay is spread too': [{ ...waited(100_000), ...CUT, random: 0.5 }, WAITS(150_000)],
+  'that delay ends with the wait': [{ ...waited(600_000), ...CUT }, WAITS(300_000)],
+  'that delay is at least the usual one': [{ ...waited(OUTAGE_MS - 1), ...CUT }, WAITS(15_000)],
+  'a run below half of outage_ms continues the wait': [{ ...waited(1), ...lasting(499) }, WAITS(1000)],
+  'a longer run begins a new wait': [{ ...waited(5000), ...lasting(500) }, BEGINS()],
+  'a longer run in the last attempt does not': [{ ...waited(5000), ...lasting(500), max_attempts: 2 }, AS_USUAL],
+  'the newest wait counts': [{ attempts: [ended('outage', OUTAGE_MS), ended('outage', 4000)] }, WAITS(2000)],
 }
 for (const [name, [{ error = status(529), ...given }, expected]] of Object.entries(WAITING)) {
   test(`rule 39: ${name}`, async (t) => assert.deepEqual(await endOf(t, error, given), { epoch: 7, ...expected }))
@@ -177,7 +224,7 @@ for (const [name, stepsOf, expected] of [
 ]) {
   test(`rule 39: ${name}`, async (t) => {
     const handler = (task) => stepsOf(task, () => Promise.reject(flagOutage(status(529))))
-    const { fake, poll } = await start(t, { handler, outage_ms: OUTAGE_MS }, { random: 0 })
+    const { fake, poll } = await start(t, { handler }, { random: 0 })
     await poll([task({ attempt: 2, started_at: new Date(STARTED).toISOString(), created_at: '2027-01-01T00:00:00Z' })])
     await fake.answer(READ, { status: 200, json: waited(8000) })
     await fake.answer(/^POST transactions/, { status: 200, json: { results: [{ body: { seq: 1 } }] } })
@@ -188,7 +235,7 @@ for (const [name, stepsOf, expected] of [
 }
 
 test('rule 39: a task that is cancelled during its read is released, and frees its slot', async (t) => {
-  const { fake, poll, runs } = await start(t, { outage_ms: 1 })
+  const { fake, poll, runs } = await start(t)
   await poll([task({ attempt: 2 })])
   const read = await fake.take(READ)
   await poll([], { t: 'cancelled' })
@@ -197,55 +244,24 @@ test('rule 39: a task that is cancelled during its read is released, and frees i
   assert.deepEqual([read.signal.aborted, runs.map(({ task }) => task.id), fake.errors], [true, ['next'], []])
 })
 
-const suspect = (id, fields) => task({ id, attempt: 3, error: { type: 'worker-lost' }, ...fields })
-const idsOf = (runs) => runs.map(({ task }) => task.id)
-
-test('rule 40: one suspect starts, after the releases of the others, and polls take nothing until it ends', async (t) => {
-  const { fake, poll, runs } = await start(t, { concurrency: 8, isolate_ms: 10_000 })
-  await poll([suspect('a'), suspect('b'), row('healthy')])
-  const release = await fake.take(/^POST tasks\/b\/release$/)
-  await fake.tick(1500)
-  assert.deepEqual([release.body.delay_ms, idsOf(runs)], [200, ['healthy']])
-  release.answer({ status: 200, json: {} })
-  await fake.tick()
-  assert.deepEqual(idsOf(runs), ['healthy', 'a'])
-  const { take, wait_ms } = await poll()
-  assert.deepEqual([take, wait_ms], [0, 200])
-
-  runs[1].fail(new Error('bug'))
-  await fake.answer(/^POST tasks\/a\/fail$/)
-  await poll()
-  assert.equal((await poll([suspect('b', { epoch: 8 })])).take, 7)
-  await fake.tick()
-  assert.deepEqual(idsOf(runs), ['healthy', 'a', 'b'])
-})
-
-test('rule 40: an isolation lasts for isolate_ms from the start of the handler', async (t) => {
-  const { fake, poll, runs } = await start(t, { concurrency: 1, prefetch: 4, isolate_ms: 1000 })
-  await poll([row('slow'), suspect('a')])
-  await fake.tick(1500)
-  await poll()
-  runs[0].fail(new Error('bug'))
-  await fake.answer(OF_A_TASK)
-  assert.deepEqual(idsOf(runs), ['slow', 'a'])
-  await fake.tick(999)
-  await poll()
-  await fake.tick(1)
-  assert.equal((await poll()).take, 0)
-  assert.equal((await fake.take(POLL)).body.take, 4)
-})
-
-for (const [name, fields, options] of [
-  ['without isolate_ms', {}, { isolate_ms: undefined }],
-  ['in their second attempt', { attempt: 2, max_attempts: 2 }],
-  ['with an attempt left', { max_attempts: 4 }],
-  ['after another error', { error: { type: 'Error' } }],
+for (const [name, handle] of [
+  ['returns', () => 'sorry'],
+  ['throws', () => Promise.reject(new Fail('drained', { retry: false }))],
 ]) {
-  test(`rule 40: tasks run together ${name}`, async (t) => {
-    const { fake, poll, runs } = await start(t, { concurrency: 3, isolate_ms: 1000, ...options })
-    await poll([suspect('a', fields), suspect('b', fields)])
-    assert.deepEqual([idsOf(runs), (await poll()).take], [['a', 'b'], 1])
-    await fake.expectNo(OF_A_TASK)
+  test(`an integration can release the task of a closing worker whose handler ${name}`, async (t) => {
+    const { fake, worker, poll, runs } = await start(t, { grace_ms: 10_000 })
+    await poll([task()])
+    const [{ task: running, finish }] = runs
+    void worker.close()
+    await fake.tick(999)
+    assert.equal(isLeaving(running), false)
+    await fake.tick(1)
+    assert.equal(isLeaving(running), true)
+    running.effects.items.put('discarded', 1)
+    releaseAtEnd(running)
+    finish(handle())
+    const { line, body } = await fake.take(OF_A_TASK)
+    assert.deepEqual([line, body, fake.errors], ['POST tasks/t/release', { epoch: 7 }, []])
   })
 }
 

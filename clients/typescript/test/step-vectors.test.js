@@ -51,6 +51,7 @@ const groups = {
     const { id, status, attempts } = await finish(t, hf, handler, { parent })
     const ending = attempts.some(({ error }) => error?.type === 'effects-kept') ? 'fail' : 'release'
     assert.deepEqual([status, ...((await hf.items.get(id)) ? ['effects'] : []), ending], ['cancelled', ...requests])
+    if (!is_child) assert.equal((await hf.tasks.retry(id)).status, ending === 'fail' ? 'cancelled' : 'queued')
   },
 
   fingerprints(_, { parts, fingerprint, ...unknown }) {

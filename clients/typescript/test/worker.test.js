@@ -322,7 +322,7 @@ test('rule 25: a cancelled handler that returns keeps its effects, and one that 
   runs[0].finish()
   assert.deepEqual(
     (await fake.answer(OF_A_TASK)).body.ops.map((op) => op.path),
-    ['items/half', 'tasks/a/release'],
+    ['items/half', 'tasks/a/fail'],
   )
   runs[1].fail(reason)
   assert.equal((await fake.answer(OF_A_TASK)).line, 'POST tasks/b/release')

@@ -43,8 +43,6 @@ class WorkerOptions(TypedDict, total=False):
     """How long closing waits for handlers; 25 000 by default."""
     outage_ms: float
     """How long a task waits after an error that `flag_outage()` has flagged; 900 000 by default."""
-    isolate_ms: float
-    """How long to take no tasks after starting one that may crash the worker; 0 by default."""
     address: str | None
     metadata: dict[str, str] | None
     describe_error: DescribeError | None
@@ -60,7 +58,6 @@ WORKER: check.Shape = {
     "ttl_ms": check.integer(1000, 300_000),
     "grace_ms": check.limit_ms,
     "outage_ms": check.limit_ms,
-    "isolate_ms": check.limit_ms,
     "address": check.text,
     "metadata": check.metadata,
     "describe_error": check.function,
@@ -151,7 +148,6 @@ class _Base:
             given(options, "describe_error"),
             given(options, "prefetch", 0),
             given(options, "outage_ms", 900_000),
-            given(options, "isolate_ms", 0),
         )
         is_async = any(map(inspect.iscoroutinefunction, (handler, type(handler).__call__)))
         kind = AsyncTask if is_async else Task

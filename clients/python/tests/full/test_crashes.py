@@ -9,7 +9,7 @@ from cluster import PATIENCE_S
 from steps_lib import ended, lose_tasks, register
 
 WORKER = """
-import math, os, signal, time
+import os, signal, time
 from holdfast_client import Holdfast
 
 def handle(task):
@@ -17,15 +17,15 @@ def handle(task):
         os.kill(os.getpid(), signal.SIGKILL)
     time.sleep(0.1)
 
-Holdfast().worker("a", handle, concurrency=32, ttl_ms=300_000, isolate_ms=math.inf).run()
+Holdfast().worker("a", handle, concurrency=32, ttl_ms=300_000).run()
 """
 
 
-def test_rule_40_only_the_task_that_kills_its_worker_fails(cluster, hf):
+def test_only_the_task_that_kills_its_worker_fails(cluster, hf):
     ids = [*"abc", "poison", *"def"]
     for id in ids:
         hf.tasks.create("a", id=id, backoff_ms=0)
-    for _ in range(2):
+    for _ in range(3):
         lose_tasks(hf, len(ids))
 
     command = ["setpriv", "--pdeathsig=KILL", sys.executable, "-B", "-c", WORKER]

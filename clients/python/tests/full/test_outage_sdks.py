@@ -173,11 +173,11 @@ def test_rule_39_an_outage_uses_one_attempt(hf, provider, kind, in_step):
     assert "Overloaded" in task.attempts[0].error.message
 
 
-def test_rule_39_after_outage_ms_a_task_uses_its_other_attempts_and_fails(hf, provider):
+def test_rule_39_after_outage_ms_a_task_fails(hf, provider):
     provider.fault = lambda *_: DOWN
-    task = outcome(hf, plain(provider), outage_ms=300, max_attempts=4)
-    assert (task.status, types_of(task)) == ("failed", ["outage", *["InternalServerError"] * 3])
-    first, second, *_ = task.attempts
+    task = outcome(hf, plain(provider), outage_ms=300, max_attempts=2)
+    assert (task.status, types_of(task)) == ("failed", ["outage", "InternalServerError"])
+    first, second = task.attempts
     assert second.started_at - first.ended_at >= timedelta(milliseconds=300)  # In cluster time.
     assert "Overloaded" in task.error.message
 
@@ -187,7 +187,7 @@ def test_rule_39_a_task_that_has_lost_two_workers_waits_in_its_last_attempt(hf, 
     for _ in range(2):
         lose_tasks(hf, 1)
     provider.fault = failing(5)
-    with working(hf, plain(provider), outage_ms=900_000):
+    with working(hf, plain(provider)):
         task = ended(hf)
     assert (task.result, types_of(task)) == ("re: hello", ["worker-lost"] * 2)
 
@@ -197,7 +197,7 @@ def test_rule_39_own_errors_fail_and_waiting_tasks_delay_nobody(hf, provider):
     provider.fault = lambda question, _: faults.get(question)
     for id in "odd", "bug", "long", "large", "quota", "healthy":
         hf.tasks.create("a", id=id, payload=id, backoff_ms=1)
-    with working(hf, plain(provider), outage_ms=900_000):
+    with working(hf, plain(provider)):
         for id in "bug", "long", "large", "quota":
             assert ended(hf, id).status == "failed" and "outage" not in types_of(ended(hf, id))
         assert (ended(hf, "healthy").result, ended(hf, "healthy").attempt) == ("re: healthy", 1)
@@ -279,7 +279,7 @@ def test_request_timeout_interrupts_a_silent_provider(hf, provider, streams, own
     durability = HoldfastDurability(**({"event_stream_handler": write_draft} if streams else {}))
     handler = handler_of(model, durability=durability, model_settings=settings.get("agent"))
     task = outcome(hf, handler, outage_ms=1)
-    assert types_of(task) == ["outage", "ModelRequestTimeout", "ModelRequestTimeout"]
+    assert types_of(task) == ["outage", "outage", "ModelRequestTimeout"]
 
 
 @pytest.mark.parametrize("kind", ["FallbackModel", "ModelFallback"])

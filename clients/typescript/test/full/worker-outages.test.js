@@ -1,8 +1,9 @@
-// Rules 39 and 40 on a real node. ../outages.test.js has the details, on fake nodes.
+// Rule 39, and a task that kills its worker, on a real node. ../outages.test.js has the details, on fake nodes.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { describe, test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 
 import { flagOutage } from 'holdfast-client'
@@ -23,7 +24,7 @@ describe('workers', { concurrency: true }, () => {
       starts.set(id, [...(starts.get(id) ?? []), Date.parse(started_at)])
       if (starts.get(id).length <= 3) throw down({ 'retry-after': '2' })
     }
-    const worker = hf.worker(agent_id, handler, { concurrency: 32, outage_ms: 900_000 })
+    const worker = hf.worker(agent_id, handler, { concurrency: 32 })
     t.after(() => worker.close())
     await until(async () => (await countOf(agent_id, 'succeeded')) === 100)
     const gaps = [...starts.values()].flatMap((times) => times.slice(1).map((time, i) => time - times[i]))
@@ -41,20 +42,14 @@ describe('workers', { concurrency: true }, () => {
       if (registrations < 2) await until(async () => (await poll()).body.tasks.length > 0)
     }
     let tries = 0
-    const task = await finish(
-      t,
-      hf,
-      () => (++tries > 3 ? 'back' : Promise.reject(down())),
-      { id },
-      { outage_ms: 900_000 },
-    )
+    const task = await finish(t, hf, () => (++tries > 3 ? 'back' : Promise.reject(down())), { id })
     assert.deepEqual([task.result, task.attempt], ['back', 3])
   })
 
-  test('rule 39: a task whose attempts outlast outage_ms keeps them', async (t) => {
-    const handler = ({ attempt }) => (attempt === 5 ? 'back' : Promise.reject(down()))
-    const { result, attempts } = await finish(t, hf, handler, { max_attempts: 5 }, { outage_ms: 1 })
-    assert.deepEqual([result, attempts.map(({ error }) => error.type)], ['back', ['outage', 'Error', 'Error', 'Error']])
+  test('rule 39: after long runs, each attempt has a wait of its own, and the task fails after the last', async (t) => {
+    const handler = () => sleep(10).then(() => Promise.reject(down()))
+    const { status, attempts } = await finish(t, hf, handler, {}, { outage_ms: 10 })
+    assert.deepEqual([status, attempts.map(({ error }) => error.type)], ['failed', ['outage', 'outage', 'Error']])
   })
 
   test('rule 39: each step of a task can wait, and none runs again', async (t) => {
@@ -62,17 +57,17 @@ describe('workers', { concurrency: true }, () => {
     const handler = async (task) => {
       for (const name of Object.keys(tries)) await task.step(name, () => ++tries[name] > 2 || Promise.reject(down()))
     }
-    const task = await finish(t, hf, handler, { max_attempts: 2 }, { outage_ms: 900_000 })
+    const task = await finish(t, hf, handler, { max_attempts: 2 })
     assert.deepEqual([task.status, tries], ['succeeded', { a: 3, b: 3, c: 3 }])
   })
 
   test('rule 39: a cancellation ends the wait', async (t) => {
-    const id = await start(t, hf, () => Promise.reject(down({ 'retry-after': '60' })), {}, { outage_ms: 900_000 })
+    const id = await start(t, hf, () => Promise.reject(down({ 'retry-after': '60' })))
     await until(async () => (await hf.tasks.get(id)).error?.type === 'outage')
     assert.equal((await hf.tasks.cancel(id)).status, 'cancelled')
   })
 
-  test('rule 40: a task that kills its worker fails none of its 15 neighbors', async (t) => {
+  test('a task that kills its worker fails none of its 15 neighbors', async (t) => {
     const agent_id = hf.newId()
     const payloads = Array.from({ length: 16 }, (_, i) => (i === 7 ? 'poison' : 'work'))
     await hf.tasks.create(payloads.map((payload) => ({ agent_id, payload, backoff_ms: 0 })))
@@ -83,7 +78,7 @@ describe('workers', { concurrency: true }, () => {
       t.after(() => child.kill())
       return child
     }
-    for (let crashes = 0; crashes < 3; crashes++) {
+    for (let crashes = 0; crashes < 4; crashes++) {
       await once(startProcess(), 'exit')
       await until(async () => (await countOf(agent_id, 'running')) === 0)
     }

@@ -25,7 +25,10 @@ REQUESTS_AT_ONCE = 64
 DEEPEST_RESULT = 58
 """The maximum nesting of a child's result, so that it still fits inside the parent's request."""
 
-EFFECTS_KEPT = {"type": "effects-kept", "message": "the handler returned after its cancellation"}
+EFFECTS_KEPT = {
+    "type": "effects-kept",
+    "message": "the task was cancelled, but its effects were committed",
+}
 """A cancelled child commits its effects with this error, so its `attempts` show that commit."""
 
 Item = TypeVar("Item")

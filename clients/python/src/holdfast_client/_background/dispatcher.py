@@ -21,7 +21,6 @@ from .provider_wait import read_waited_ms
 from .registration import MOST_HELD, Registration, WorkerSettings
 from .run import Run, StopReason
 from .steps import GRACE_S
-from .suspects import SUSPECT_DELAY_MS, Suspects
 
 LONGEST_START_MS = 10  # How long the next poll waits for the previous poll's handlers to start.
 # Time limits from the end of the grace period: LAST_ENDS_MS for sending the last outcomes, and
@@ -49,7 +48,6 @@ class Dispatcher:
         self.commits = Commits(self.scope)
         self.changed = asyncio.Event()
         self.is_closing = False
-        self.suspects = Suspects(settings.isolate_ms)
         self._handlers = handlers
         # A run moves from _preparing (optional) to _waiting (for a free handler) to _running.
         self._preparing: dict[Run, tuple[Registration, asyncio.Task[None]]] = {}
@@ -152,28 +150,15 @@ class Dispatcher:
         run.on_overdue = self._end_overdue
         run.is_leaving = self._is_leaving
         run.outage_ms = self.settings.outage_ms
-        is_suspect = self.suspects.includes(run) and not self.is_closing
-        if is_suspect and self.suspects.is_isolating:
-            self.suspects.note_release(self._decline(run, registration, SUSPECT_DELAY_MS))
-            return
-        if is_suspect:
-            self.suspects.choose(run)
-        if is_suspect or run.may_have_waited:
-            self._preparing[run] = registration, thread.spawn(self._prepare(run, is_suspect))
+        if run.may_have_waited:
+            self._preparing[run] = registration, thread.spawn(self._prepare(run))
         else:
             self._waiting[run] = registration
 
-    async def _prepare(self, run: Run, is_suspect: bool) -> None:
-        """Makes the requests that must finish before the handler starts. Polls continue meanwhile.
-
-        Reads how long the task has waited for its provider, if it may have waited. For a suspect
-        (see suspects.py), also waits until the other suspects are released.
-        """
+    async def _prepare(self, run: Run) -> None:
+        """Reads how long the task has waited for its provider. Polls continue meanwhile."""
         try:
-            if run.may_have_waited:
-                run.waited_ms = await read_waited_ms(self.scope, run.row)
-            if is_suspect:
-                await self.suspects.wait_for_releases()
+            run.waited_ms = await read_waited_ms(self.scope, run.row)
         finally:
             if run in self._preparing:  # Otherwise, _release() has already removed it.
                 self._waiting[run], _ = self._preparing.pop(run)
@@ -203,9 +188,6 @@ class Dispatcher:
             self._running |= started
             for run in started:
                 run.started_at = now()
-            if self.suspects.is_isolating:
-                for run in started:
-                    self.suspects.note_start(run)
             self._handlers.launch([*started], self._post_return)
 
     def _release(self, run: Run) -> None:
@@ -215,13 +197,8 @@ class Dispatcher:
             preparation.cancel()
         else:
             registration = self._waiting.pop(run)
-        self._decline(run, registration)
-
-    def _decline(
-        self, run: Run, registration: Registration, delay_ms: float | None = None
-    ) -> asyncio.Task[None]:
         registration.active.remove(run)
-        return self._end(run, registration, Outcome(error=Release(delay_ms)))
+        self._end(run, registration, Outcome(error=Release()))
 
     def _post_return(self, run: Run, outcome: Outcome) -> None:
         """Passes a handler's outcome to the background thread, with one wake-up per batch."""
@@ -256,9 +233,8 @@ class Dispatcher:
         else:
             self._end(run, registration, outcome)
 
-    def _end(self, run: Run, registration: Registration, outcome: Outcome) -> asyncio.Task[None]:
+    def _end(self, run: Run, registration: Registration, outcome: Outcome) -> None:
         def on_answer(ending: asyncio.Task[None]) -> None:
-            self.suspects.note_end(run)
             self._ending.discard(ending)
             registration.forget(run)
             self.changed.set()
@@ -267,7 +243,6 @@ class Dispatcher:
         ending = asyncio.create_task(run.end(outcome))
         self._ending.add(ending)
         ending.add_done_callback(on_answer)
-        return ending
 
     def _end_overdue(self, run: Run) -> None:
         """Sends the outcome although the handler is still running. The handler keeps its slot."""

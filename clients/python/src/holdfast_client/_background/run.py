@@ -215,8 +215,8 @@ class Run:
                     await self._fail(error, is_final=is_final, outage_delay_ms=outage_delay_ms)
                     return
         try:
-            if is_cancelled and error is None and effects and self.row.parent:
-                # Commit with this error type, so that a retried parent does not restart the child.
+            if is_cancelled and error is None and effects:
+                # After this error type, neither `retry` nor a retried parent restarts the task.
                 end = self.step("fail", error=EFFECTS_KEPT)
             elif is_cancelled or error is not None:
                 own_ms = error.delay_ms if isinstance(error, Release) else None
