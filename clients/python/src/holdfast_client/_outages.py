@@ -156,7 +156,7 @@ def _is_permanent(chain: Chain) -> bool:
 
 def _retry_after_ms_of(error: BaseException) -> float | None:
     sources = [attribute_of(each, "headers") for each in (error, attribute_of(error, "response"))]
-    for headers in *sources, vars(error).get("litellm_response_headers"):
+    for headers in *sources, attribute_of(error, "litellm_response_headers"):
         if not hasattr(headers, "items"):
             continue
         texts = {str(name).lower(): str(text).strip() for name, text in headers.items()}
