@@ -1,5 +1,5 @@
 // How a thread is kept in a session: its messages, its state and the ends of its runs are events.
-import type { Message, RunAgentInput, RunFinishedEvent } from '@ag-ui/core'
+import type { Message, RunAgentInput, RunFinishedEvent, ToolCall } from '@ag-ui/core'
 
 import type { AppendOptions } from '../builders.js'
 import { MAX_APPENDED, isSame } from '../chat/values.js'
@@ -107,10 +107,37 @@ export function withCallsClosed(messages: Message[]): Message[] {
   return withResultsAfterCalls([...messages, ...results])
 }
 
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text || '{}')
+    return true
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error
+    return false
+  }
+}
+
+/**
+ * The messages up to the last of these calls that is open, and may have begun. Undefined if there is none.
+ * An agent starts tools when its model has finished, so none has begun if a call's arguments are incomplete.
+ */
+export function upToBegunCalls(messages: Message[], hasEnded: Map<string, boolean>): Message[] | undefined {
+  const open = openCalls(messages)
+  const openIn = (message: Message): ToolCall[] =>
+    (message.role === 'assistant' ? (message.toolCalls ?? []) : []).filter(({ id }) => open.has(id) && hasEnded.has(id))
+  // Some agents also end a call when their model fails in the middle of it.
+  const isComplete = (call: ToolCall): boolean => hasEnded.get(call.id) === true && isJson(call.function.arguments)
+  const last = messages.findLastIndex((message) => openIn(message).length > 0)
+  if (last < 0 || !messages.flatMap(openIn).every(isComplete)) return undefined
+  return messages.filter(({ role }, i) => i <= last || role === 'tool')
+}
+
 /** The id of a call for which the page has a result, after the thread has closed it as interrupted. */
 export function lateResultIn(sent: Message[], { messages }: Contents): string | undefined {
   const results = (all: Message[]) => all.filter((message) => message.role === 'tool')
-  const closed = new Set(results(messages).flatMap(({ error, toolCallId }) => (error === INTERRUPTED ? toolCallId : [])))
+  const closed = new Set(
+    results(messages).flatMap(({ error, toolCallId }) => (error === INTERRUPTED ? toolCallId : [])),
+  )
   const ids = new Set(messages.map(({ id }) => id))
   return results(sent).find(({ id, toolCallId }) => !ids.has(id) && closed.has(toolCallId))?.toolCallId
 }

@@ -1,4 +1,5 @@
 // How one attempt stores its messages and its state. Of its states, the log keeps only the last.
+import { commitResults } from '../chat/tool-results.js'
 import { finalIfFull, unstorable } from '../chat/unstorable.js'
 import { whyUnstorable } from '../chat/values.js'
 import type { RunningTask } from '../run.js'
@@ -26,9 +27,9 @@ export class Saver {
       const changed = changes(this.saved, contents)
       if (changed.length === 0) return
       const events = this.#withState(changed)
-      const { results } = await this.task.client
-        .transaction((tx) => this.#write(tx, events))
-        .catch((error: unknown) => Promise.reject(finalIfFull(error)))
+      const { results } = await commitResults(this.task, (tx) => this.#write(tx, events)).catch((error: unknown) =>
+        Promise.reject(finalIfFull(error)),
+      )
       this.saved = { ...contents, last_seq: (results.at(-1)?.body as Append).last_seq }
       this.#mayReplace = endsWithState(events)
       this.#isShared ||= results.some(({ skipped }) => skipped)

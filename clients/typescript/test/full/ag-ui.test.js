@@ -1,12 +1,12 @@
 // holdfast-client/ag-ui with the stock client, which also checks that each stream is one valid run.
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { describe, test } from 'node:test'
 
 import { HttpAgent } from '@ag-ui/client'
 import { HoldfastChats, HoldfastRunner, runWith } from 'holdfast-client/ag-ui'
 import { lastValueFrom, toArray } from 'rxjs'
 
-import { App, BREAK, call, fail, interrupt, never, result, say, textsOf } from '../lib/ag-ui.js'
+import { App, BREAK, END, call, fail, interrupt, never, result, say, textsOf } from '../lib/ag-ui.js'
 import { Cluster, takePort, until } from '../lib/cluster.js'
 import { ODD_NAMES, erase, gate } from '../lib/integrations.js'
 import { importRelease } from '../lib/releases.js'
@@ -343,6 +343,67 @@ test('an approval is sent again after a refused connection', async (t) => {
   await page.answer(true)
   await app.assertTexts(page, ['A', 'pay()', 'paid', 'Done'])
 })
+
+const DOWN = 'status_code: 503, model_name: mock'
+const failuresIn = async (app) => {
+  const { id } = (await app.hf.tasks.list({ order: 'desc' }).toArray())[0]
+  return (await app.hf.tasks.get(id)).attempts.map(({ error }) => error.type)
+}
+
+// Most of the time passes in the delays of waiting tasks.
+describe('outages', { concurrency: true }, () => {
+  const step = ['STARTED', 'FINISHED'].map((end) => ({ type: `STEP_${end}`, stepName: 'pay' }))
+  for (const [name, [events, waits]] of Object.entries({
+    "the provider's 503": [[fail(DOWN)], true],
+    'a 503 after a result': [[call('pay'), result('pay', 'paid'), fail(DOWN)], true],
+    "the provider's 400": [[fail('status_code: 400')], false],
+    'a 503 with an open call': [[call('pay'), fail(DOWN)], false],
+    'a 503 after a step': [[step, fail(DOWN)], false],
+  })) {
+    test(`a run ${waits ? 'waits' : 'fails'} after ${name}`, async (t) => {
+      const app = await App.start(t, cluster)
+      app.script = (_, run) => (run === 1 ? events : say('Done'))
+      const { type } = await app.page().ask('A')
+      assert.deepEqual([type, await failuresIn(app)], waits ? ['RUN_FINISHED', ['outage']] : ['RUN_ERROR', ['Fail']])
+    })
+  }
+
+  for (const name of ['a refused connection', "a proxy's 503"]) {
+    test(`a run waits after ${name}`, async (t) => {
+      const app = await App.start(t, cluster, { hasWorker: false })
+      const closed = `http://127.0.0.1:${await takePort()}/`
+      const down = name.includes('503') ? await app.listen((_, response) => response.writeHead(503).end()) : closed
+      const worker = app.hf.worker(
+        'assistant',
+        runWith(({ task }) => new HttpAgent({ url: task.attempt === 1 ? down : app.url })),
+      )
+      t.after(() => worker.close())
+      assert.deepEqual([(await app.page().ask('A')).type, await failuresIn(app)], ['RUN_FINISHED', ['outage']])
+    })
+  }
+})
+
+for (const [name, end] of Object.entries({ breaks: BREAK, 'ends early': END })) {
+  for (const [place, [events, kept]] of Object.entries({
+    'in a text': [say('Do').slice(0, -1), []],
+    'in the arguments of a call': [[...call('pay').slice(0, -1)], []],
+    'after a call with half its arguments': [
+      call('pay').map((event) => (event.delta ? { ...event, delta: '{' } : event)),
+      [],
+    ],
+    'while a tool runs': [call('pay'), ['pay()', INTERRUPTED]],
+  })) {
+    test(`a stream that ${name} ${place} is not the answer`, async (t) => {
+      const app = await App.start(t, cluster)
+      const page = app.page()
+      const hasArrived = () => until(() => page.events.some(({ type }) => type === events.at(-1).type))
+      app.script = (_, run) => (run === 1 ? [events, hasArrived, end] : say('Done'))
+      await page.ask('A')
+      await app.assertTexts(page, ['A', ...kept, 'Done'])
+      assert.deepEqual(textsOf(app.inputs[1].messages), ['A', ...kept])
+    })
+  }
+}
 
 test("a new tab's initial state does not replace that of the thread", async (t) => {
   const app = await App.start(t, cluster)

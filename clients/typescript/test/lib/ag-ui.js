@@ -14,6 +14,7 @@ import { KEEP_IDLE, stopServer, until } from './cluster.js'
 import { emptyClient } from './integrations.js'
 
 export const BREAK = Symbol('closes the connection')
+export const END = Symbol('ends the response')
 export const never = () => new Promise(() => {})
 export const fail = (message) => ({ type: 'RUN_ERROR', message })
 export const result = (toolCallId, content) => ({
@@ -131,6 +132,7 @@ export class App {
     const events = this.script(input, this.inputs.push(input)).flat()
     for (const event of [{ type: 'RUN_STARTED' }, ...events, { type: 'RUN_FINISHED' }]) {
       if (event === BREAK) return response.destroy()
+      if (event === END) return response.end()
       if (typeof event === 'function') await event()
       else
         response.write(
