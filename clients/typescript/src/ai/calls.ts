@@ -6,7 +6,7 @@ import { canComeFromTool } from './tool-parts.js'
 export type Part = UIMessage['parts'][number]
 export type ToolPart = Extract<Part, { toolCallId: string }>
 
-const INTERRUPTED = 'The answer ended before this call returned a result. The tool may or may not have run.'
+export const INTERRUPTED = 'The answer ended before this call returned a result. The tool may or may not have run.'
 const UNDECIDED = 'The user continued without approving this call.'
 
 /** An import can store the parts of AI SDK 4, or those of a model's message. */

@@ -27,12 +27,16 @@ const REJECTED = 'This call was rejected, and has not run.'
 // Like the SDK's own.
 const newId = createIdGenerator({ prefix: 'aitxt', size: 24 })
 
+/** By run: the names of the tools of all its loops. A model from `prepareStep` sees the results of another loop's. */
+const durableTools = new WeakMap<object, Set<string>>()
+
 export class Loop {
   readonly tools: Record<string, GivenTool | undefined>
   readonly #task: RunningTask
   readonly #steps: Steps | undefined
   readonly #answer: Answer | undefined
   readonly #name: string
+  readonly #durableTools: Set<string>
   #prefix: string
   /** Of the last model call. It is 0 for the calls that were approved before the loop. */
   #number = 0
@@ -55,7 +59,15 @@ export class Loop {
     this.#due = answer?.stepPrefix ? undefined : `${this.#name}tool/0/`
     const given = Object.entries(tools as Record<string, GivenTool | undefined>)
     this.tools = Object.fromEntries(given.map(([name, tool]) => [name, tool && this.#wrap(tool)]))
+    this.#durableTools = durableTools.get(this.#steps ?? task) ?? new Set()
+    durableTools.set(this.#steps ?? task, this.#durableTools)
+    for (const [name] of given) this.#durableTools.add(name)
     this.#steps?.addGuard(() => this.#unusedRecord())
+  }
+
+  /** Whether the calls of this tool are steps. */
+  isDurable(toolName: string): boolean {
+    return this.#durableTools.has(toolName)
   }
 
   /** Begins a model call, and returns the name of its step. */
@@ -108,6 +120,8 @@ export class Loop {
   noteToolCalls(calls: ToolCall[]): void {
     const due = (this.#due = `${this.#prefix}tool/${this.#number}/`)
     const isStored = ({ toolCallId }: ToolCall): boolean => this.#history?.has(due + segmentOf(toolCallId)) ?? false
+    // A stored call is replayed even if its tool is gone.
+    for (const { toolName } of calls.filter(isStored)) this.#durableTools.add(toolName)
     this.#restoreTools = acceptStoredCalls(this.tools, calls, isStored, (tool) => this.#wrap(tool))
   }
 

@@ -1,5 +1,5 @@
-// Finds the error behind an `error` chunk, which has only a text, and decides whether another attempt can help.
-import { RetryError, streamText, type LanguageModel } from 'ai'
+// Decides whether a model call has failed, and whether another attempt can help.
+import { RetryError } from 'ai'
 
 import { outageOf, retryAfterOf, withOutage } from '../causes.js'
 import { PUBLIC_TYPE } from '../chat/failures.js'
@@ -21,12 +21,12 @@ const FINAL_ERRORS = [
   'AI_UnsupportedFunctionalityError',
 ]
 
-interface StreamOptions {
-  messageMetadata?: (event: { part: { type: string; error?: unknown } }) => unknown
-}
-
-interface Result {
-  toUIMessageStream?: (this: Result, options?: StreamOptions) => object
+/** How a model's response has ended. */
+export interface StepEnd {
+  finishReason?: string
+  rawFinishReason?: string
+  usage?: { outputTokens?: number }
+  providerMetadata?: unknown
 }
 
 interface ModelError {
@@ -36,37 +36,17 @@ interface ModelError {
   responseHeaders?: Record<string, string>
 }
 
-/** By stream of chunks. */
-const firstErrors = new WeakMap<object, unknown>()
-let isWatching = false
-
-/**
- * Makes `streamText().toUIMessageStream()` record its first error, for applications that do not pass on `onError`.
- * Version 6 of the SDK has no hook for errors, and does not export the class. The method's chunks do not change.
- */
-export function watchModelErrors(): void {
-  if (isWatching) return
-  isWatching = true
-  // The SDK rejects the empty prompt before it uses the model or reports telemetry.
-  const model = { specificationVersion: 'v3', provider: 'none', modelId: 'none' } as LanguageModel
-  const probe = streamText({ model, messages: [], experimental_telemetry: { isEnabled: false }, onError: () => {} })
-  const prototype = Object.getPrototypeOf(Object(probe)) as Result
-  const original = prototype.toUIMessageStream
-  if (original === undefined) return // The application's tests have mocked the SDK.
-  prototype.toUIMessageStream = function (options) {
-    const chunks: object = original.call(this, {
-      ...options,
-      // The SDK calls this for every part.
-      messageMetadata: (event) => {
-        if (event.part.type === 'error' && !firstErrors.has(chunks)) firstErrors.set(chunks, event.part.error)
-        return options?.messageMetadata?.(event)
-      },
-    })
-    return chunks
-  }
+/** Whether the response has ended early, without an error. Some servers omit the reason, but end with their usage. */
+export function isTruncation({ finishReason, rawFinishReason, usage, providerMetadata }: StepEnd): boolean {
+  // Google sends a usage with every chunk.
+  const isGoogle = ['google', 'vertex'].some((name) => name in Object(providerMetadata))
+  const hasFinalUsage = Boolean(usage?.outputTokens) && !isGoogle
+  return (finishReason === 'other' || finishReason === 'unknown') && !rawFinishReason && !hasFinalUsage
 }
 
-export const causeIn = (chunks: object): unknown => firstErrors.get(chunks)
+/** It is never flagged, because the provider charges for each such response. */
+export const truncation = (): Error =>
+  new Error("the model's stream ended before its response was complete: it had no finish reason and no final usage")
 
 /** The exception that ends the attempt. It is flagged if its cause is. `errorText` is that of the `error` chunk, if there was one. */
 export function exceptionFor(cause: unknown, errorText?: string): unknown {

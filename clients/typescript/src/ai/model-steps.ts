@@ -1,12 +1,12 @@
 // One call of a model as a step. It uses only what all versions of the SDK's provider interface have in common.
-import { flagOutage } from '../causes.js'
+import { flagOutage, withOutage } from '../causes.js'
 import type { RunningTask } from '../run.js'
 import { stepsOf } from '../steps.js'
 import { StepFailed } from '../task-errors.js'
 import { onAbort, sleep, within } from '../time.js'
 import type { Loop } from './loop.js'
-import { exceptionFor } from './model-errors.js'
-import { notesFor, removeNotes, withNotes, type PromptMessage } from './model-notes.js'
+import { exceptionFor, isTruncation, truncation } from './model-errors.js'
+import { notesFor, removeNotes, toolsUsedIn, withNotes, type PromptMessage } from './model-notes.js'
 import { relay } from './relay.js'
 import type { ToolCall } from './stored-calls.js'
 import { decode, encode } from './tagged-json.js'
@@ -76,7 +76,9 @@ async function modelStep<Value extends Part[] | { content: Part[] }>(
       return encode(withNotes(value, notes))
     } catch (error) {
       stopper.abort(error)
-      throw flagOutage(exceptionFor(error))
+      // Each try of a waiting task would repeat a tool that is not a step.
+      const mayWait = toolsUsedIn(options.prompt).every((name) => loop.isDurable(name))
+      throw mayWait ? flagOutage(exceptionFor(error)) : withOutage(exceptionFor(error), undefined)
     } finally {
       for (const stopListening of listeners) stopListening()
     }
@@ -94,12 +96,12 @@ export function generateInStep(call: ModelCall): ReturnType<Model['doGenerate']>
   })
 }
 
-/** Some providers add a `finish` part when the connection closes early. That part has neither a reason nor a usage. */
-function isProperFinish({ type, finishReason, usage }: Part): boolean {
+/** Some providers add a `finish` part when the connection closes early. */
+function isProperFinish({ type, finishReason, usage, providerMetadata }: Part): boolean {
   const { unified, raw } = typeof finishReason === 'object' ? finishReason : { unified: finishReason, raw: undefined }
   if (type !== 'finish' || unified === 'error') return false
-  const tokens = typeof usage?.outputTokens === 'object' ? usage.outputTokens.total : usage?.outputTokens
-  return (unified !== 'other' && unified !== 'unknown') || Boolean(raw) || Boolean(tokens)
+  const outputTokens = typeof usage?.outputTokens === 'object' ? usage.outputTokens.total : usage?.outputTokens
+  return !isTruncation({ finishReason: unified, rawFinishReason: raw, usage: { outputTokens }, providerMetadata })
 }
 
 function addMerged(parts: Part[], part: Part): void {
@@ -125,7 +127,7 @@ async function recordStream(call: ModelCall, emit: (part: Part) => void): Promis
     }
     const { stream } = await call.model.doStream(options)
     await stream.pipeTo(new WritableStream({ write }), { signal: options.abortSignal })
-    if (!held.some(isProperFinish)) throw new Error("the model's stream ended before its response was complete")
+    if (!held.some(isProperFinish)) throw truncation()
     return [...live, ...held]
   })
   return parts.slice(live.length)

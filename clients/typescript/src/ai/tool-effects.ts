@@ -3,7 +3,7 @@ import type { RunningTask } from '../run.js'
 import type { Transaction } from '../transaction.js'
 
 type Methods = Record<string, (...args: unknown[]) => number>
-type Effect = (tx: Transaction) => void
+export type Effect = (tx: Transaction) => void
 
 /** Records the effects that are added to a task while its model runs. */
 export class ToolEffects {
@@ -50,9 +50,18 @@ export class ToolEffects {
     this.#finished = this.#latest
   }
 
-  /** Takes the effects up to the last tool result away from the task. */
-  take(): Effect[] {
-    const taken = [...this.#recorded].filter(([index]) => index <= this.#finished)
+  /** The index of the last effect before the last tool result. */
+  get finished(): number {
+    return this.#finished
+  }
+
+  get isEmpty(): boolean {
+    return this.#recorded.size === 0
+  }
+
+  /** Takes the effects up to this index away from the task. */
+  take(last = this.#finished): Effect[] {
+    const taken = [...this.#recorded].filter(([index]) => index <= last)
     for (const [index] of taken) this.task.discardEffect(index)
     return taken.length > 0 ? [...this.#checks.values(), ...taken.map(([, effect]) => effect)] : []
   }

@@ -62,9 +62,39 @@ for (const [name, failure] of Object.entries(failures)) {
   test(`${name} executes no tool, and fails the task after three calls`, async (t) => {
     let [failed, executions] = [0, 0]
     const reply = ({ results }) => (results.length === 0 ? [call, end] : ++failed && failure())
-    const task = await finish(t, hf, (task) => stream(task, reply, { look: toolOf(() => ++executions) }).text)
+    const handler = (task) => stream(task, reply, { look: toolOf(() => ++executions) }).text
+    const task = await finish(t, hf, handler, {}, { outage_ms: 0 })
     assert.deepEqual([task.status, failed, executions], ['failed', 3, 1])
     assert.deepEqual(await recordsOf(hf, task.id), ['model/1 done', 'tool/1/look done'])
+  })
+}
+
+for (const [name, [settingsOf, type]] of Object.entries({
+  'a tool that is no step': [(task, model, tools) => ({ ...durable(task, { model }), tools }), 'AI_APICallError'],
+  'a tool of another loop': [
+    (task, model, tools) => {
+      const second = durable(task, { model, name: 'second' })
+      return { ...durable(task, { model, tools }), prepareStep: ({ stepNumber }) => (stepNumber ? second : {}) }
+    },
+    'outage',
+  ],
+})) {
+  test(`status 503 after ${name} ends the attempt as ${type}`, async (t) => {
+    const app = Object.assign(new App(t, cluster.client({ onError() {} })), { outage_ms: undefined })
+    await app.worker.close()
+    app.startWorker()
+    app.answer = ({ task, signal }, reply, tools) =>
+      streamText({
+        ...settingsOf(task, modelOf(reply), tools),
+        ...LOOP,
+        prompt: 'look',
+        abortSignal: signal,
+      }).toUIMessageStream()
+    app.say = () => (type === 'outage' && app.prompts.length > 2 ? text('Done') : Promise.reject(httpError(503)))
+    await app.open(['look'])
+    const { attempts } = await hf.tasks.get((await app.task(1)).id)
+    const expected = type === 'outage' ? [1, [type]] : [3, [type, type, type]]
+    assert.deepEqual([app.executions, attempts.map(({ error }) => error.type)], expected)
   })
 }
 
@@ -421,7 +451,8 @@ test('a chat says that a tool has run if its result cannot be stored', async (t)
 
 test('a call that its schema rejected does not execute in a replay, although the schema now accepts it', async (t) => {
   const [taken, booked] = [new Set([1]), []]
-  const validate = (value) => (taken.has(value.room) ? { success: false, error: new Error('taken') } : { success: true, value })
+  const validate = (value) =>
+    taken.has(value.room) ? { success: false, error: new Error('taken') } : { success: true, value }
   const inputSchema = jsonSchema({ type: 'object' }, { validate })
   const reply = ({ results }) => {
     const room = results.length + 1

@@ -159,9 +159,9 @@ test('the next attempt waits for Retry-After, up to a minute', async (t) => {
   const page = await app.open()
   void page.sendMessage({ text: 'Hi' })
   const { run_at, attempts } = await hf.tasks.get((await app.task(1, ({ error }) => error)).id)
-  assert.equal(Date.parse(run_at) - Date.parse(attempts[0].ended_at), 60_000)
   await page.stop()
   await app.task(1)
+  assert.equal(Date.parse(run_at) - Date.parse(attempts[0].ended_at), 60_000)
 })
 
 for (const [approved, state] of [

@@ -29,8 +29,7 @@ const SCRIPTS = [
   [['pay', 'pay'], ['look']],
   [['look'], ['pay']],
 ]
-const EXPECTED_ERROR =
-  /^(the answer failed|response lost|the chat has changed|the approval request has expired)/
+const EXPECTED_ERROR = /^(the answer failed|response lost|the chat has changed|the approval request has expired)/
 
 const hf = (await Cluster.start({ size: 1 })).client({ onError() {} })
 
@@ -154,7 +153,7 @@ class World {
       const tools = { look: toolOf(execute), pay: toolOf(execute, { needsApproval: true }) }
       return answer(context, (request) => this.reply(request, context), tools)
     }
-    this.worker = hf.worker(this.id, answerWith(generate), { grace_ms: 0, concurrency: 2 })
+    this.worker = hf.worker(this.id, answerWith(generate), { grace_ms: 0, concurrency: 2, outage_ms: 0 })
   }
 
   async execute(id, task) {

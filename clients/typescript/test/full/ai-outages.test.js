@@ -28,18 +28,17 @@ const MODELS = {
 const ATTEMPTS = 3
 const DOWN = faults.status(529, 'Overloaded')
 
-/** Starts the page's worker in a new namespace. `limit_ms` and `outage_ms` replace its limits. */
+/** Starts the page's worker in a new namespace. `limit_ms` replaces its limit, and `outage_ms` the default. */
 async function startApp(t, file, fault, options = {}) {
-  const { connect = MODELS.OpenAI, limit_ms = 300_000, outage_ms = 900_000, tool_ms } = options
+  const { connect = MODELS.OpenAI, limit_ms = 300_000, outage_ms, tool_ms } = options
   const hf = await emptyClient(cluster, { onError() {} })
   const provider = await startProvider(t, fault)
   const names = { ...ai, ...integration }
   const limited = fileOf('limited.js').replace('300_000', limit_ms)
   const model = evaluate(limited, 'model', hf, { ...names, unlimited: connect(provider.url) })
   const tools = { pay: toolOf(() => ++app.payments && sleep(tool_ms, 'paid')) }
-  // The first worker of the page makes one model call, so it would not continue after a tool.
-  const streamText = (options) => ai.streamText({ stopWhen: ai.stepCountIs(5), onError() {}, ...options })
-  const code = fileOf(file).replace('900_000', outage_ms)
+  const streamText = (options) => ai.streamText({ onError() {}, ...options })
+  const code = fileOf(file).replace('{ concurrency: 16 }', JSON.stringify({ concurrency: 16, outage_ms }))
   const worker = evaluate(code, 'worker', hf, { ...names, streamText, model, tools })
   t.after(() => worker.close())
   const route = integration.chatHandler(hf, { agent_id: 'assistant', user: () => 'ann', task: { backoff_ms: 1 } })
@@ -124,7 +123,7 @@ describe('outages', { concurrency: 12 }, () => {
       assert.equal((await odd).task.status, 'succeeded')
     })
 
-    test(`${file}: without outage_ms, a cut connection fails the answer, and is named`, async (t) => {
+    test(`${file}: with an outage_ms of 0, a cut connection fails the answer, and is named`, async (t) => {
       const app = await startApp(t, file, () => faults.cut, { outage_ms: 0 })
       const { task } = await app.ask('hello')
       assert.match(task.error.message, /\(UND_ERR_SOCKET: the other side closed the connection\)$/)
@@ -138,7 +137,17 @@ describe('outages', { concurrency: 12 }, () => {
     assert.deepEqual([task.status, app.payments], ['succeeded', 1])
   })
 
-  test('a tool during which the stream breaks runs at most once for each attempt', async (t) => {
+  test('a call that has not begun when its stream breaks is made by the next attempt', async (t) => {
+    const broken = [calls('pay')[0], () => sleep(50).then(() => Promise.reject(new TypeError('terminated')))]
+    const prompts = []
+    const reply = ({ results }) =>
+      prompts.push(results.length) === 1 ? broken : results.length ? text('paid') : calls('pay')
+    const app = await startApp(t, 'worker.js', undefined, { connect: () => modelOf(reply) })
+    const { task } = await app.ask('pay')
+    assert.deepEqual([task.status, app.payments, prompts], ['succeeded', 1, [0, 0, 1]])
+  })
+
+  test('a tool during which the stream breaks runs once', async (t) => {
     let tries = 0
     async function cutDuringTool() {
       const count = ++tries
@@ -149,8 +158,7 @@ describe('outages', { concurrency: 12 }, () => {
       modelOf(({ results }) => (results.length > 0 ? text('paid') : [...calls('pay'), cutDuringTool]))
     const app = await startApp(t, 'worker.js', undefined, { connect, tool_ms: 3000 })
     const { task } = await app.ask('pay')
-    // Version 7 of the SDK delivers the tool's result before the error, and version 6 loses it.
-    assert.deepEqual([task.status, app.payments], 'StreamProviderError' in ai ? ['succeeded', 1] : ['failed', ATTEMPTS])
+    assert.deepEqual([task.status, app.payments], ['succeeded', 1])
   })
 
   test("the limit of a model call does not include the call's tools", async (t) => {

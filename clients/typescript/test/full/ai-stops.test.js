@@ -123,6 +123,26 @@ function testService(name) {
     await assertAnswers(page)
   })
 
+  for (const [outcome, version] of Object.entries({ 'is repeated': current, 'was stored by a release': released })) {
+    test(`${name}: a chat continues after a response that ended early ${outcome}`, async (t) => {
+      const app = await ReasoningApp.start(t, name, version)
+      const { lengths, truncated } = app.service
+      const ids = []
+      // The last of these responses is whole.
+      for (let length = 1; truncated.size === length - 1; length++) {
+        ids.push(hf.newId())
+        lengths.push(length)
+        const page = await app.open(['hello'], { id: ids.at(-1) })
+        await until(async () => (await page.log(hf)).length === 2)
+        if (version === current) assert.equal(textOf((await page.log(hf))[1]), 'Fine.')
+      }
+      await app.worker.close()
+      app.startWorker()
+      for (const id of ids) await assertAnswers(await app.open([], { id }))
+      assert.ok(truncated.size >= 2)
+    })
+  }
+
   test(`${name}: a chat continues after the token limit was reached during reasoning`, async (t) => {
     await assertAnswers(await (await ReasoningApp.start(t, name)).open(['think']))
   })

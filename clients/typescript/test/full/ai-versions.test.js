@@ -9,7 +9,17 @@ import { test } from 'node:test'
 import { needsNode } from '../lib/integrations.js'
 import { PACKAGE } from '../lib/project.js'
 
-const FILES = ['ai', 'ai-durable', 'ai-express', 'ai-failures', 'ai-model', 'ai-outages', 'ai-pages']
+const FILES = [
+  'ai',
+  'ai-durable',
+  'ai-express',
+  'ai-failures',
+  'ai-model',
+  'ai-outages',
+  'ai-pages',
+  'ai-progress',
+  'ai-streams',
+]
 // These take long, and the pinned version covers version 6.
 const ONLY_NEWEST = ['ai-long', 'ai-stops']
 const hooks = new URL('../ai-versions/hooks.js', import.meta.url)

@@ -22,6 +22,8 @@ export class App {
   prompts = []
   /** The bytes that pages and the route have exchanged. */
   traffic = 0
+  /** For the next worker. Without a wait, a failure takes no time. */
+  outage_ms = 0
 
   constructor(t, hf, options = { task: { backoff_ms: 1 } }, { chatHandler } = current) {
     this.hf = hf
@@ -34,7 +36,7 @@ export class App {
 
   startWorker(grace_ms = 0) {
     const handler = current.answerWith((context) => this.generate(context))
-    this.worker = this.hf.worker(this.id, handler, { grace_ms })
+    this.worker = this.hf.worker(this.id, handler, { grace_ms, outage_ms: this.outage_ms })
   }
 
   generate(context, options) {

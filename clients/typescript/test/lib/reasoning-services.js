@@ -133,7 +133,8 @@ export const SERVICES = Object.keys(SETTINGS)
 
 /**
  * Returns the `settings` for streamText(), and the bodies of all `requests`. The service stores the items of a
- * response only when the test calls `store()` with the number of its request.
+ * response only when the test calls `store()` with the number of its request. The next responses end after
+ * as many events as `lengths` says, and are then `truncated` and never stored.
  */
 export async function startService(t, name) {
   const stored = new Set()
@@ -146,10 +147,13 @@ export async function startService(t, name) {
     const { question, hasResult } = api.turnOf(body)
     const kind = { look: hasResult ? 'text' : 'call', think: 'limit' }[question] ?? 'text'
     const events = [...api.eventsOf(number, kind, body)].map((event) => `data: ${JSON.stringify(event)}\n\n`)
+    const length = service.lengths.shift() ?? Infinity
+    if (length < events.length) service.truncated.add(number)
     res.writeHead(200, { 'content-type': 'text/event-stream' })
-    return res.end(events.join(''))
+    return res.end(events.slice(0, length).join(''))
   })
   const [api, settings] = SETTINGS[name]({ baseURL: url, apiKey: 'none' })
-  const service = { settings, requests: [], store: (number) => stored.add(`${number}`) }
+  const store = (number) => service.truncated.has(number) || stored.add(`${number}`)
+  const service = { settings, requests: [], lengths: [], truncated: new Set(), store }
   return service
 }
