@@ -27,10 +27,9 @@ class Page:
     def __init__(self, name, url, limit_s):
         self.url, self.payments = url, 0
         blocks = re.findall(r"(?s)```python\n(.*?)```", (DOCS / f"{name}.md").read_text())
-        self.outage_ms = int(re.search(r"\.worker\(.*outage_ms=([\d_]+)", "".join(blocks))[1])
         self.code = blocks[0] if name == "fastapi" else "\n".join(blocks)
-        self.code, count = re.subn(r"\b300\b", str(limit_s), self.code)
-        assert (self.outage_ms, count > 0) == (900_000, True)
+        self.code, count = re.subn(r"\b300(_000)?\b", rf"({limit_s} * 1\1)", self.code)
+        assert count > 0
         self.client = ASYNC_OPENAI.copy(base_url=url)
 
     def load(self, **given):
@@ -88,7 +87,7 @@ HANDLERS = {
 def run(request, cluster, hf, monkeypatch):
     """Gives a function that runs one task of the example, and returns it with its payments."""
 
-    def run(fault, *, waits=True, limit_s=300, **options):
+    def run(fault, *, limit_s=300, **options):
         with providing() as provider:
             provider.fault = fault
             page = Page(request.param.split()[0], provider.url, limit_s)
@@ -97,7 +96,6 @@ def run(request, cluster, hf, monkeypatch):
             # The graphs pay before they call the model, which then has to call no tool.
             payload = "hello" if request.param.startswith(("langgraph", "fastapi")) else "pay"
             task = hf.tasks.create("a", id=new_id(), session_id=chat, payload=payload, backoff_ms=1)
-            options = {"outage_ms": page.outage_ms} | options if waits else {}
             with working(hf, handler, **options):
                 return ended(hf, task.id), page.payments
 
@@ -119,24 +117,10 @@ def test_a_question_outlasts_an_outage_and_pays_once(run):
     assert (task.status, types_of(task), payments) == ("succeeded", ["outage"], 1)
 
 
-@pytest.mark.parametrize("run", [name for name in HANDLERS if "pydantic" in name], indirect=True)
+@pytest.mark.parametrize("run", [n for n in HANDLERS if n.startswith(("pydantic", "openai"))], indirect=True)
 def test_a_stored_tool_is_not_repeated_during_an_outage(run):
     task, payments = run(failing(6, after_tool=True))
     assert (task.status, types_of(task), payments) == ("succeeded", ["outage"], 1)
-
-
-@pytest.mark.parametrize("run", ["openai-agents answer"], indirect=True)
-@pytest.mark.parametrize("recovers_between", [False, True])
-def test_a_tool_without_a_step_runs_as_often_as_without_outage_ms(run, recovers_between):
-    def fault():
-        if recovers_between:  # Only the calls with a tool's result fail.
-            return lambda _, has_result: (503, {}) if has_result else None
-        return failing(6, after_tool=True)
-
-    for waits in False, True:
-        task, payments = run(fault(), waits=waits)
-        assert (task.status, payments) == ("failed", 3 if recovers_between else 1)
-        assert "outage" not in types_of(task)
 
 
 @pytest.mark.parametrize("run", HANDLERS, indirect=True)

@@ -22,10 +22,10 @@ PROJECT = tomllib.loads((PACKAGE / "pyproject.toml").read_text())["project"]
 TESTS = {
     "": (["_async", "_sync", "test_traps.py", "test_worker.py"], []),
     "langgraph": (
-        ["full/test_langgraph.py", "full/test_langgraph_model.py", "full/test_langgraph_store.py"],
+        [f"full/test_langgraph{part}.py" for part in ("", "_model", "_runs", "_store")],
         ["langgraph-checkpoint-conformance"],
     ),
-    "openai-agents": (["full/test_openai_agents.py"], ["mypy"]),
+    "openai-agents": (["full/test_openai_agents.py", "full/test_openai_agents_runs.py"], ["mypy"]),
     "pydantic-ai": (["full/test_pydantic_ai.py"], []),
 }
 EXTRAS = ["", *PROJECT["optional-dependencies"]]

@@ -3,6 +3,7 @@ import type { AgentInputItem } from '@openai/agents-core'
 
 import type { RunningTask } from '../run.js'
 import type { History, Log } from './log.js'
+import type { Replacement } from './replacement.js'
 
 /** As the items will be when they are read from the log. */
 const copyOf = (items: AgentInputItem[]): AgentInputItem[] => JSON.parse(JSON.stringify(items)) as AgentInputItem[]
@@ -12,6 +13,8 @@ export class Deferred implements History {
   readonly #additions: { items: AgentInputItem[]; effects: number[] }[] = []
   /** The effect that removes the stored items from `seq` on. */
   #cut: { seq: number; last_seq: number; effect: number } | undefined
+  /** The digests of the replacements, by their operations' ids. */
+  readonly #operations = new Map<string, string>()
   #queue: Promise<unknown> = Promise.resolve()
 
   constructor(
@@ -19,12 +22,13 @@ export class Deferred implements History {
     private readonly log: Log,
   ) {}
 
+  /** The items that wait in the effects. */
+  get added(): AgentInputItem[] {
+    return this.#additions.flatMap(({ items }) => items)
+  }
+
   read(limit: number): Promise<AgentInputItem[]> {
-    return this.#inTurn(async () => {
-      const added = copyOf(this.#additions.flatMap(({ items }) => items).slice(-limit))
-      const { events } = await this.#stored(limit - added.length)
-      return [...events.map(({ data }) => data), ...added]
-    })
+    return this.#inTurn(async () => (await this.#suffix(limit)).items)
   }
 
   add(items: AgentInputItem[]): Promise<void> {
@@ -34,19 +38,9 @@ export class Deferred implements History {
 
   pop(): Promise<AgentInputItem | undefined> {
     return this.#inTurn(async () => {
-      const newest = this.#additions.pop()
-      if (newest !== undefined) {
-        for (const effect of newest.effects) this.task.discardEffect(effect)
-        this.#add(newest.items.slice(0, -1))
-        return newest.items.at(-1)
-      }
-      const { events, last_seq: current } = await this.#stored(1)
-      if (events[0] === undefined) return undefined
-      const { seq, data } = events[0]
-      const last_seq = this.#cut?.last_seq ?? current
-      if (this.#cut !== undefined) this.task.discardEffect(this.#cut.effect)
-      this.#cut = { seq, last_seq, effect: this.log.cutIn(this.task.effects, seq, last_seq) }
-      return data
+      const { items, remove } = await this.#suffix(1)
+      remove()
+      return items[0]
     })
   }
 
@@ -54,11 +48,45 @@ export class Deferred implements History {
     const copy = copyOf(items)
     return this.#inTurn(async () => {
       await this.log.checkOwner()
-      for (const effect of this.#additions.splice(0).flatMap(({ effects }) => effects)) this.task.discardEffect(effect)
+      this.#takeBack(Infinity)
       if (this.#cut !== undefined) this.task.discardEffect(this.#cut.effect)
       this.#cut = { seq: 0, last_seq: 0, effect: this.log.clearIn(this.task.effects) }
       this.#add(copy)
     })
+  }
+
+  replaceSuffix(replacement: Replacement): Promise<void> {
+    return this.#inTurn(async () => {
+      if (replacement.isRepetitionOf(this.#operations.get(replacement.operation_id))) return
+      const { items, remove } = await this.#suffix(replacement.count)
+      replacement.checkSuffix(items)
+      remove()
+      this.#add(replacement.items)
+      this.#operations.set(replacement.operation_id, replacement.digest)
+    })
+  }
+
+  /** The last `limit` items, and a function that removes them if it is called in the same turn. */
+  async #suffix(limit: number): Promise<{ items: AgentInputItem[]; remove: () => void }> {
+    const added = limit === 0 ? [] : copyOf(this.added.slice(-limit))
+    const { events, last_seq: current } = await this.#stored(limit - added.length)
+    const remove = (): void => {
+      this.#takeBack(added.length)
+      if (events[0] === undefined) return
+      const { seq } = events[0]
+      const last_seq = this.#cut?.last_seq ?? current
+      if (this.#cut !== undefined) this.task.discardEffect(this.#cut.effect)
+      this.#cut = { seq, last_seq, effect: this.log.cutIn(this.task.effects, seq, last_seq) }
+    }
+    return { items: [...events.map(({ data }) => data), ...added], remove }
+  }
+
+  /** Removes this many of the added items. */
+  #takeBack(count: number): void {
+    for (let left = count, newest; left > 0 && (newest = this.#additions.pop()); left -= newest.items.length) {
+      for (const effect of newest.effects) this.task.discardEffect(effect)
+      this.#add(newest.items.slice(0, -left))
+    }
   }
 
   #add(items: AgentInputItem[]): void {

@@ -8,6 +8,11 @@ import { safeId } from '../ids.js'
 import type { RunningTask } from '../run.js'
 import { Deferred } from './deferred.js'
 import { Log, type History } from './log.js'
+import { Replacement, type HistoryTransactionArgs } from './replacement.js'
+import { Rounds } from './rounds.js'
+import { runInRounds, type AgentRunConfig, type AgentRunOptions } from './run.js'
+
+export type { AgentRunConfig, AgentRunOptions, HistoryTransactionArgs }
 
 /** They apply when the first items create the session. */
 export interface HoldfastSessionOptions {
@@ -17,8 +22,36 @@ export interface HoldfastSessionOptions {
   ttl_ms?: number | null
 }
 
-const checkOptions = is.object({ user_id: is.orNull(is.label), ttl_ms: is.orNull(is.milliseconds) })
+export interface HoldfastRunOptions extends HoldfastSessionOptions {
+  /** The runner's `config`. Its input filter and its `sessionInputCallback` apply only if it is passed here. */
+  runConfig?: AgentRunConfig
+}
+
+const OPTIONS = { user_id: is.orNull(is.label), ttl_ms: is.orNull(is.milliseconds) }
+const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null
+const checkOptions = is.object(OPTIONS)
+const checkRunOptions = is.object({ ...OPTIONS, runConfig: is.rule(isObject, "a runner's config") })
+const checkInput = is.rule(
+  (value) => typeof value === 'string' || Array.isArray(value) || (isObject(value) && 'approve' in value),
+  'a string, a list of items, or a RunState',
+)
 const checkItems = is.listOf(is.jsonObject, Infinity, 0)
+const checkAppend = is.object({ type: is.text, items: checkItems }, ['items'])
+const checkReplace = is.object(
+  {
+    type: is.rule((type) => type === 'replace_suffix', 'append_items or replace_suffix'),
+    expectedSuffix: checkItems,
+    replacement: checkItems,
+  },
+  ['type', 'expectedSuffix', 'replacement'],
+)
+const checkTransaction = is.object(
+  {
+    operationId: is.rule((id) => typeof id === 'string' && id.trim() !== '', 'a string that is not blank'),
+    transaction: (value, name) => (Object(value).type === 'append_items' ? checkAppend : checkReplace)(value, name),
+  },
+  ['operationId', 'transaction'],
+)
 const checkLimit = is.rule((value) => Number.isInteger(value) || value === Infinity, 'a whole number')
 
 const sessionsOfTasks = new WeakMap<RunningTask<unknown>, HoldfastSession>()
@@ -56,6 +89,32 @@ export class HoldfastSession implements Session {
     return session
   }
 
+  /**
+   * Calls `runAgent` with the arguments for the SDK's `run()`, which uses the task's session. Each finished round of
+   * tools is stored, and a further attempt continues after it. The task waits through an outage of the model.
+   */
+  static async run<Input extends string | object, Result>(
+    task: RunningTask<unknown>,
+    input: Input,
+    runAgent: (input: Input | AgentInputItem[], options: AgentRunOptions) => Promise<Result>,
+    options: HoldfastRunOptions = {},
+  ): Promise<Result> {
+    checkInput(input, 'input')
+    is.callback(runAgent, 'runAgent')
+    checkRunOptions(options, 'options')
+    const { runConfig, ...fields } = options
+    const session = HoldfastSession.of(task, fields)
+    return runInRounds({
+      task,
+      session,
+      history: session.#history as Deferred,
+      rounds: new Rounds(task, fields.user_id ?? task.user_id ?? undefined),
+      config: runConfig ?? {},
+      input,
+      runAgent: (input, options) => runAgent(input as Input, options),
+    })
+  }
+
   /** The id in Holdfast: for tasks, and to follow the session. */
   get session_id(): string {
     return this.#session_id
@@ -89,5 +148,11 @@ export class HoldfastSession implements Session {
   async replaceHistoryWithCompaction(items: AgentInputItem[]): Promise<void> {
     checkItems(items, 'items')
     await this.#history.replace(items)
+  }
+
+  /** Appends items or replaces the last ones, once for each operation's id. */
+  async applyHistoryTransaction(args: HistoryTransactionArgs): Promise<void> {
+    checkTransaction(args, 'args')
+    await this.#history.replaceSuffix(new Replacement(args))
   }
 }

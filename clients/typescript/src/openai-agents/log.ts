@@ -2,9 +2,12 @@
 import type { AgentInputItem } from '@openai/agents-core'
 
 import type { Client } from '../client.js'
-import { Conflict, OWNER_DIFFERS, isAbsence, unlessAbsent } from '../errors.js'
+import { Conflict, OWNER_DIFFERS, PreconditionFailed, isAbsence, unlessAbsent } from '../errors.js'
+import { safeId } from '../ids.js'
 import type { Transaction } from '../transaction.js'
 import type { SessionEvent, SessionFields } from '../types.js'
+import type { Replacement } from './replacement.js'
+import { TTL_MS } from './rounds.js'
 
 const EVENT_TYPE = 'agent_item'
 const MOST_EVENTS = 256
@@ -20,7 +23,13 @@ export interface History {
   pop(): Promise<AgentInputItem | undefined>
   /** Removes all items and adds these, in one step. */
   replace(items: AgentInputItem[]): Promise<void>
+  /** Replaces the last items in one step, unless this operation was applied before. */
+  replaceSuffix(replacement: Replacement): Promise<void>
 }
+
+/** Somebody else has changed the log since it was read. */
+const isOvertaken = (error: unknown): boolean =>
+  isAbsence(error) || (error instanceof Conflict && error.type === 'sequence-conflict')
 
 export class Log implements History {
   #isOwnerChecked = false
@@ -47,8 +56,7 @@ export class Log implements History {
         await this.hf.sessions.rewind(this.id, events[0].seq - 1, { expected_seq: last_seq })
         return events[0].data
       } catch (error) {
-        // Somebody else has changed the log since it was read.
-        if (!isAbsence(error) && !(error instanceof Conflict && error.type === 'sequence-conflict')) throw error
+        if (!isOvertaken(error)) throw error
       }
     }
   }
@@ -59,6 +67,29 @@ export class Log implements History {
       this.clearIn(tx)
       this.addIn(tx, items)
     })
+  }
+
+  /** An item records the operation, because its events may be none, or may be removed later. */
+  async replaceSuffix(replacement: Replacement): Promise<void> {
+    const key = `agent-operations/${this.id}/${safeId(replacement.operation_id)}`
+    const options = { if_none_match: '*', ttl_ms: TTL_MS, user_id: this.fields.user_id ?? undefined } as const
+    for (;;) {
+      // In this order, a suffix that the same operation has just replaced is not taken for a wrong one.
+      const { events, last_seq } = await this.readEvents(replacement.count)
+      const applied = await this.hf.items.get(key, { consistency: 'linearizable' })
+      if (replacement.isRepetitionOf(applied?.value)) return
+      replacement.checkSuffix(events.map(({ data }) => data))
+      try {
+        await this.hf.transaction((tx) => {
+          tx.items.put(key, replacement.digest, options)
+          if (events[0] !== undefined) this.cutIn(tx, events[0].seq, last_seq)
+          this.addIn(tx, replacement.items)
+        })
+        return
+      } catch (error) {
+        if (!(error instanceof PreconditionFailed || (events.length > 0 && isOvertaken(error)))) throw error
+      }
+    }
   }
 
   /**

@@ -17,6 +17,8 @@ function oldest(name) {
   return `${name}@${version}`
 }
 
+const MORE_FILES = { langgraph: ['langgraph-runs', 'langgraph-store'], 'openai-agents': ['openai-agents-runs'] }
+
 const PACKAGES = {
   'ag-ui': [oldest('@ag-ui/core'), oldest('rxjs'), oldest('zod'), '@ag-ui/client@1.0.2'],
   'express-session': [oldest('express-session'), 'express@4'],
@@ -34,7 +36,7 @@ for (const [integration, packages] of Object.entries(PACKAGES)) {
       symlinkSync(join(TOP, name), join(project.source, '../..', name))
     cpSync(join(PACKAGE, 'dist'), join(project.source, 'dist'), { recursive: true })
 
-    for (const name of integration === 'langgraph' ? [integration, 'langgraph-store'] : [integration]) {
+    for (const name of [integration, ...(MORE_FILES[integration] ?? [])]) {
       const output = await project.run(`node --test-reporter=tap test/full/${name}.test.js`, project.source)
       assert.match(output, /^# pass [1-9]\d*\n# fail 0$/m)
     }

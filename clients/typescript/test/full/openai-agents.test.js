@@ -4,16 +4,15 @@ import assert from 'node:assert/strict'
 import { randomInt } from 'node:crypto'
 import { test as anyTest } from 'node:test'
 
-import { flagOutage } from 'holdfast-client'
 import { HoldfastSession } from 'holdfast-client/openai-agents'
 
 import { Cluster, rounds, until } from '../lib/cluster.js'
 import { ODD_NAMES, emptyClient, erase, needsNode, recordInto, runTask } from '../lib/integrations.js'
-import { evaluate, excerptOf, runPage } from '../lib/page.js'
+import { runPage } from '../lib/page.js'
 
 const skip = needsNode(20)
 const test = (name, body) => anyTest(name, { skip }, body)
-const { MemorySession, RunState, Runner, run } = skip ? {} : await import('@openai/agents-core')
+const { MemorySession, RunState, run } = skip ? {} : await import('@openai/agents-core')
 const { fakeAgent, said } = skip ? {} : await import('../lib/fake-agent.js')
 const cluster = skip || (await Cluster.start())
 
@@ -23,24 +22,6 @@ const numbered = (count) => Array.from({ length: count }, (_, i) => said(String(
 test('the code of the page runs', async () => {
   const before = "import { fakeAgent } from './test/lib/fake-agent.js'; const agent = fakeAgent()"
   assert.deepEqual(await runPage('openai-agents', cluster, { before }), ['I have read 3.', 'I have read 5.'])
-})
-
-test("the page's worker waits for its provider, but not after a tool has started", async () => {
-  const hf = await emptyClient(cluster, { onError() {} })
-  const requests = { hello: 0, look: 0 }
-  let payments = 0
-  function onRequest(input) {
-    const count = ++requests[input[0].content]
-    if (input.length > 1) payments++ // The request has a tool's result.
-    if (input[0].content === 'hello' ? count <= 3 : count > 1) throw Object.assign(new Error('down'), { status: 529 })
-  }
-  const code = `const hf = new Holdfast()\n${excerptOf('openai-agents', 'async function answer', 'const turn')}`
-  const worker = evaluate(code, 'worker', hf, { HoldfastSession, Runner, flagOutage, agent: fakeAgent({ onRequest }) })
-  const ids = Object.keys(requests)
-  await hf.tasks.create(ids.map((id) => ({ id, agent_id: 'assistant', session_id: id, payload: id, backoff_ms: 1 })))
-  const [hello, look] = await Promise.all(ids.map((id) => hf.tasks.wait(id)))
-  await worker.close()
-  assert.deepEqual([hello.status, look.status, payments, requests], ['succeeded', 'failed', 1, { hello: 4, look: 4 }])
 })
 
 test('the runner leaves the same history as with a MemorySession', async () => {
@@ -176,6 +157,34 @@ test('random operations give the results of a MemorySession while the leader is 
       assert.deepEqual(await session.getItems(), await memory.getItems())
     }
   })
+})
+
+test('a transaction replaces the last items once, and refuses another suffix or a reused id', async () => {
+  const hf = await emptyClient(cluster)
+  const [a, b, c, d, e] = numbered(5)
+  const reversed = (item) => Object.fromEntries(Object.entries(item).reverse())
+  async function change(session) {
+    const apply = (operationId, transaction) => session.applyHistoryTransaction({ operationId, transaction })
+    const replace = (id, expectedSuffix, replacement) =>
+      apply(id, { type: 'replace_suffix', expectedSuffix, replacement })
+    const append = (id, ...items) => apply(id, { type: 'append_items', items })
+    await Promise.all([append('one', c, d), append('one', c, d)])
+    await assert.rejects(append('one', c), { argument: 'args.operationId' })
+    for (const suffix of [[c], [e, a, b, c, d]])
+      await assert.rejects(replace('two', suffix, [e]), { argument: 'args.transaction.expectedSuffix' })
+    assert.deepEqual(await session.getItems(), [a, b, c, d])
+    await replace('two', [reversed(d)], [])
+    await Promise.all([0, 1].map(() => replace('a/b', [b, c], [e])))
+    await Promise.all([append('one', c, d), replace('two', [d], [])])
+    await assert.rejects(append(' ', a), { argument: 'args.operationId' })
+    await assert.rejects(apply('three', { type: 'other' }), { argument: 'args.transaction.type' })
+  }
+  const [direct, deferred] = ['direct', 'deferred'].map((id) => new HoldfastSession(hf, id))
+  for (const session of [direct, deferred]) await session.addItems([a, b])
+  await change(direct)
+  const fields = { session_id: 'deferred', max_attempts: 1 }
+  assert.equal((await runTask(hf, fields, (task) => change(HoldfastSession.of(task)))).error, null)
+  for (const session of [direct, deferred]) assert.deepEqual(await session.getItems(), [a, e])
 })
 
 test('callers that pop at the same time get different items', async () => {

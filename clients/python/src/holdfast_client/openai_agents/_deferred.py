@@ -48,6 +48,11 @@ class Deferred:
         self._log = log
         self._changes = _changes.setdefault(task.effects, Changes())
 
+    def added(self, start: int = 0) -> list[Any]:
+        """Returns the uncommitted items, from this index on."""
+        added = [item for addition in self._changes.additions for item in addition.items]
+        return [json.loads(item) for item in added[start:]]
+
     async def read(self, limit: float) -> list[Any]:
         async with self._turn():
             added = [item for addition in self._changes.additions for item in addition.items]

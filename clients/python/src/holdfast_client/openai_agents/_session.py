@@ -1,15 +1,20 @@
 """The session interface of the OpenAI Agents SDK."""
 
 import math
-from typing import Any, Self, cast
+from collections.abc import Awaitable, Callable
+from typing import Any, Self, TypeVar, cast
 
-from agents import SessionSettings, TResponseInputItem
+from agents import RunConfig, RunHooks, RunState, SessionSettings, TResponseInputItem
 
 from .. import AsyncHoldfast, AsyncTask, Holdfast, InvalidArgument, SessionFields, Task, safe_id
 from .. import _checks as check
 from .._builders import SESSION
 from ._deferred import Deferred
 from ._log import Log
+from ._rounds import Rounds
+from ._run import AgentRun
+
+T = TypeVar("T")
 
 LIMIT: check.Shape = {"limit": check.integer(-(2**63))}
 
@@ -77,6 +82,39 @@ class HoldfastSession:
         session.session_id = task.session_id
         session._history = Deferred(task, Log(task.client.as_async(), task.session_id, fields))
         return session
+
+    @classmethod
+    async def run(
+        cls,
+        task: Task | AsyncTask,
+        input: str | list[TResponseInputItem] | RunState[Any, Any],
+        run_agent: Callable[..., Awaitable[T]],
+        *,
+        run_config: RunConfig | None = None,
+        hooks: RunHooks[Any] | None = None,
+        model_timeout_ms: float = 300_000,
+        user_id: str | None = None,
+        ttl_ms: float | None = None,
+        session_settings: SessionSettings | dict[str, Any] | None = None,
+    ) -> T:
+        """Calls `run_agent` with keyword arguments for `Runner.run`, which uses the task's session.
+
+        Each finished round of tools is stored, and a retry continues after it. The task waits
+        through an outage of the model, which includes a call that exceeds `model_timeout_ms`.
+        """
+        if not isinstance(input, str | list | RunState):
+            raise InvalidArgument("input", "must be a string, a list of items, or a RunState")
+        if not callable(run_agent):
+            raise InvalidArgument("run_agent", "must be a function")
+        if not isinstance(run_config, RunConfig | None):
+            raise InvalidArgument("run_config", "must be a RunConfig")
+        check.milliseconds(model_timeout_ms, "model_timeout_ms")
+        session = cls.of(task, user_id=user_id, ttl_ms=ttl_ms, session_settings=session_settings)
+        rounds = Rounds(task, task.user_id if user_id is None else user_id)
+        config = run_config or RunConfig()
+        run = AgentRun(task, rounds, config, hooks or RunHooks(), model_timeout_ms)
+        given = [{"role": "user", "content": input}] if isinstance(input, str) else input
+        return await run.execute(given, session, cast(Deferred, session._history), run_agent)
 
     async def get_items(self, limit: int | None = None) -> list[TResponseInputItem]:
         """Returns the last `limit` items, oldest first.
