@@ -1,7 +1,9 @@
 """A replayed output of Pydantic AI is like the original, and so are the changes to `deps`."""
 
+import re
 import threading
 from collections import Counter
+from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta, tzinfo
 from decimal import Decimal
@@ -189,7 +191,7 @@ def test_a_step_keeps_the_effect_of_such_a_validator_from_repeating(hf, caplog):
 
 
 @pytest.mark.parametrize("kind", ["function", "choice"])
-def test_a_function_runs_once_although_deps_changes(hf, kind, caplog):
+def test_a_replay_fails_if_deps_changed_while_a_function_ran(hf, kind):
     receipts = ["paid"]
 
     def pay() -> str:
@@ -207,9 +209,40 @@ def test_a_function_runs_once_although_deps_changes(hf, kind, caplog):
         ctx.deps.seen.append(text)
         return text
 
-    assert around_a_wait(hf, agent) == [("paid", ["paid"], 1), ("paid", [], 1)]
-    [warning] = caplog.messages
-    assert "return the data" in warning
+    async def handle(task):
+        with durable(task):
+            await agent.run("go", deps=Deps())
+        await task.sleep("pause", 1)
+
+    task = run(hf, handle)
+    assert (task.status, task.attempt, task.error.type, receipts) == ("failed", 1, "StepMisuse", [])
+    assert re.match("the output function of step 'a/output/1.* deps changed", task.error.message)
+
+
+@pytest.mark.parametrize("changes", [True, False])
+@pytest.mark.parametrize("is_replayed", [True, False])
+def test_a_replay_fails_if_a_tool_has_changed_deps(hf, changes, is_replayed):
+    agent = agent_of(lambda turn, _: call("add") if turn == 1 else "done")
+
+    @agent.tool
+    def add(ctx: ai.RunContext) -> str:
+        ctx.deps.seen += [500] * changes
+        return "added"
+
+    async def handle(task):
+        deps = Deps()
+        with durable(task), suppress(Exception):
+            await agent.run("go", deps=deps)
+        if is_replayed:
+            await task.sleep("pause", 1)
+        return sum(deps.seen)
+
+    task = run(hf, handle)
+    if changes and is_replayed:
+        assert (task.status, task.attempt) == ("failed", 1)
+        assert task.error.message.startswith("the tool 'add' ran while deps changed")
+    else:
+        assert task.result == 500 * changes
 
 
 class Slotted:

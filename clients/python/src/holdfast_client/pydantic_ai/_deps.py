@@ -7,18 +7,27 @@ from datetime import date, time, timedelta
 from functools import cached_property
 from itertools import chain, islice
 from numbers import Number
-from typing import Any
+from typing import Any, NoReturn
 from uuid import UUID
 
 from pydantic import BaseModel
 from pydantic_ai.agent import AbstractAgent
 from pydantic_ai.models import Model
 
+from .._background.steps import Steps
 from .._errors import logger
 
 MOST_VALUES = 10_000
+# The member of a record that says that `deps` changed while its code ran.
+CHANGED_DEPS = "$changed_deps"
 
 _PLAIN = str, bytes, Number, date, time, timedelta, UUID
+
+
+def refuse_replay(steps: Steps, subject: str) -> NoReturn:
+    """Fails the task without a retry. It would continue with `deps` that lack a change."""
+    remedy = "return the data instead, and keep shared state in an object of your own class"
+    steps.misuse(subject, f"ran while deps changed, which a replay cannot repeat: {remedy}")
 
 
 def _attributes(value: Any) -> dict[str, Any]:

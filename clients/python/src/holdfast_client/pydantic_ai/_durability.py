@@ -21,8 +21,9 @@ from .._background.step import Step, enclosing_step
 from .._background.steps import steps_of
 from .._client import AsyncTask
 from .._errors import InvalidArgument, logger
-from .._outages import flag_outage
+from .._outages import flag_broken_stream, flag_outage
 from . import _usage
+from ._deps import CHANGED_DEPS, Snapshot, refuse_replay
 from ._errors import NotJson, as_failure, restored
 from ._journal import QUESTION, Journal, fingerprint_of
 from ._outputs import Output
@@ -34,6 +35,8 @@ LATE_TOOLSET = "$late"
 # Tool outcomes that discard the step's effects. `call_deferred` is not among them, because its
 # effects start the deferred work.
 REFUSALS = {"approval_required", "model_retry", "validation_error", "tool_failed", "run_cancelled"}
+# The members that Holdfast adds to the records of models and tools.
+NOTES = QUESTION, _usage.USAGE, CHANGED_DEPS
 
 
 @dataclass
@@ -145,9 +148,11 @@ class _Backend(engine.JournalCallableOperationBackend[Policy]):
         if not isinstance(value, dict):
             return value
         if tool is not None and is_replayed:
+            if value.get(CHANGED_DEPS):
+                refuse_replay(steps, f"the tool {tool.tool_name!r}")
             _usage.replay(tool, value.get(_usage.USAGE))
         is_noted = tool is not None or kind == "model"
-        return {k: v for k, v in value.items() if not (is_noted and k in (QUESTION, _usage.USAGE))}
+        return {k: v for k, v in value.items() if not (is_noted and k in NOTES)}
 
 
 async def _call_in_time(
@@ -167,6 +172,23 @@ async def _call_in_time(
     raise ai.ModelRequestTimeout(model_name, limit_s)
 
 
+def _has_ended_early(response: Mapping[str, Any], is_streamed: bool) -> bool:
+    """Whether a model's serialized response lacks the end of its stream.
+
+    The state says so for most providers. For Chat Completions, Pydantic AI makes up the finish
+    reason "stop". Some servers really omit the reason, but they end with a usage.
+    """
+    if response.get("state") != "complete":
+        return response.get("state") == "incomplete"
+    return bool(
+        is_streamed
+        and response.get("provider_url")  # Mock models have none.
+        and response.get("finish_reason") in (None, "stop")
+        and "finish_reason" not in (response.get("provider_details") or {})
+        and not response["usage"].get("output_tokens")
+    )
+
+
 async def _execute(
     operation: engine.DurableOperationId,
     body: Callable[[], Awaitable[object]],
@@ -174,6 +196,7 @@ async def _execute(
     notes: dict[str, str],
     step: Step,
 ) -> object:
+    deps = Snapshot(tool.deps) if tool else None
     try:
         with _usage.measuring(tool) if tool else nullcontext(dict[str, Any]()) as usage:
             value = await body()
@@ -184,12 +207,19 @@ async def _execute(
         is_model_call = isinstance(operation, MODEL_OPERATIONS)
         if is_of_model or engine.is_non_retryable(error):
             failure = as_failure(error)
-            raise (flag_outage(failure) if is_model_call else failure) from error
+            flag = flag_broken_stream if getattr(error, "phase", None) == "read" else flag_outage
+            raise (flag(failure) if is_model_call else failure) from error
         if is_model_call and not getattr(operation, "streaming", False):
             flag_outage(error)
         raise
     if not isinstance(value, dict):
         return value
+    if isinstance(operation, engine.ModelRequestId) and _has_ended_early(
+        value.get("response", value), operation.streaming
+    ):
+        # This is no outage: the provider would charge for each try of a long wait.
+        problem = "the model's stream ended before its response was complete"
+        raise as_failure(ai.ModelAPIError(operation.model_name, problem))
     if tool and value.get("kind") in REFUSALS and step.effects._discard_all():
         remedy = ": write a request for approval in a step of the handler, before the wait"
         logger.warning(
@@ -199,7 +229,7 @@ async def _execute(
             step.name,
             remedy if value["kind"] == "approval_required" else "",
         )
-    return value | notes | usage
+    return value | notes | usage | ({CHANGED_DEPS: True} if deps and deps.has_changed() else {})
 
 
 class _LateLeaf(ai.WrapperToolset[Any]):

@@ -16,12 +16,12 @@ from pydantic_ai.exceptions import ToolRetryError
 from pydantic_ai.output import OutputContext
 
 from .. import _checks as check
-from .._background.steps import watching
+from .._background.steps import steps_of, watching
 from .._client import AsyncTask
 from .._errors import logger
 from .._operation import encode
 from . import _usage
-from ._deps import Snapshot
+from ._deps import CHANGED_DEPS, Snapshot, refuse_replay
 from ._journal import Journal
 from ._notes import losses_of, notes_of, restore
 
@@ -33,10 +33,6 @@ DEEPEST = 58
 VALIDATOR_CHANGED_DEPS = (
     "deps changed while its output validators ran, so each replay runs them again: "
     "put a step around any outside effect in them"
-)
-FUNCTION_CHANGED_DEPS = (
-    "deps changed while its output function and validators ran, and a replay does not repeat "
-    "that change: return the data as part of the output"
 )
 
 Record = dict[str, Any]
@@ -122,6 +118,8 @@ class Output:
                 value = self._restored(value, record)
         if record is None:
             return await self._execute()  # Rerun the functions. The step keeps its stored record.
+        if record.get(CHANGED_DEPS):
+            refuse_replay(steps_of(self.task._run), f"the output function of step {self._name!r}")
         if runs_again := record.get("again") and not self._has_function:
             await self._validate_again("retry" in record, value)
         await self.task.step(self._name, lambda _: record)
@@ -149,8 +147,10 @@ class Output:
             except Exception as error:  # Any class can raise in its serializer, or even in `==`.
                 self._warn_of_repetition("cannot be stored", error)
         if record is not None and deps.has_changed():
-            self.warn_once(FUNCTION_CHANGED_DEPS if self._has_function else VALIDATOR_CHANGED_DEPS)
-            if not self._has_function:
+            if self._has_function:
+                record[CHANGED_DEPS] = True
+            else:
+                self.warn_once(VALIDATOR_CHANGED_DEPS)
                 record["again"] = True
         await self.task.step(self._name, lambda _: record)
         if refusal:
