@@ -39,6 +39,13 @@ class _Handler(BaseHTTPRequestHandler):
         elif fault == "cut":
             self.begin(200, "text/event-stream")
             self.send(": processing\n\n")
+        elif fault in ("half", "usage"):
+            choice = {"index": 0, "delta": {"role": "assistant", "content": "re:"}}
+            chunk = HEAD | {"object": "chat.completion.chunk", "choices": [choice]}
+            if fault == "usage":
+                chunk["usage"] = {"prompt_tokens": 1, "completion_tokens": 1, "total_tokens": 2}
+            self.begin(200, "text/event-stream")
+            self.send(f"data: {json.dumps(chunk)}\n\n", "")
         elif fault == "comments":  # They satisfy a read timeout.
             self.begin(200, "text/event-stream")
             while not provider.is_closed.wait(0.02):
@@ -88,6 +95,7 @@ def providing():
 
     A test sets `fault(question, has_tool_result)`. It returns None for an answer, "close", "reset",
     "cut", "comments", the error for a stream, or a tuple of a status, an error and any headers.
+    "half" and "usage" are streams without a finish reason; the second ends with a usage.
     The question "pay" is answered with a call of the tool `charge`.
     """
     with _Provider(("127.0.0.1", 0), _Handler) as provider:

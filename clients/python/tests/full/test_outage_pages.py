@@ -1,15 +1,22 @@
 """The manual's handlers during an outage, with a paid tool, and real SDKs in place of the fakes."""
 
 import ast
+import json
 import re
 from pathlib import Path
 
 import agents
+import httpx
 import openai
 import pytest
+from langchain.agents import create_agent
+from langchain_core.language_models import BaseChatModel
+from langchain_core.messages import AIMessage
+from langchain_core.outputs import ChatGeneration, ChatResult
+from langchain_core.tools import tool
 from langchain_openai import ChatOpenAI
 from langgraph.graph import START, MessagesState, StateGraph
-from pydantic_ai.models.openai import OpenAIChatModel
+from pydantic_ai.models.openai import OpenAIChatModel, OpenAIResponsesModel
 from pydantic_ai.providers.openai import OpenAIProvider
 
 from holdfast_client import new_id
@@ -67,6 +74,16 @@ def langgraph_handler(page, model, graph):
     return names["answer"]
 
 
+def create_agent_handler(page):
+    chat = ChatOpenAI(base_url=page.url, model="mock", api_key="none", max_retries=0)
+    names = page.load(chat_model=chat)
+    tools, middleware = [tool(description="Pays.")(page.charge)], [names["wait_for_provider"]]
+    names["assistant"] = create_agent(
+        chat, tools, middleware=middleware, checkpointer=names["saver"]
+    )
+    return names["answer"]
+
+
 def openai_agents_handler(page):
     model = agents.OpenAIChatCompletionsModel("mock", page.client)
     agent = agents.Agent("a", model=model, tools=[agents.function_tool(page.charge)])
@@ -79,12 +96,23 @@ HANDLERS = {
     "pydantic-ai lead": lambda page: pydantic_ai_handler(page, "lead", "agent"),
     "langgraph answer": lambda page: langgraph_handler(page, "chat_model", "assistant"),
     "fastapi answer": lambda page: langgraph_handler(page, "model", "graph"),
+    "langgraph create_agent": create_agent_handler,
     "openai-agents answer": openai_agents_handler,
 }
+GRAPHS = ["langgraph answer", "fastapi answer"]
+
+
+@pytest.fixture(autouse=True)
+def environment(cluster, hf, monkeypatch):
+    shorten_delays(monkeypatch)
+    monkeypatch.setenv("HOLDFAST_ENDPOINTS", cluster.endpoints[0])
+    monkeypatch.setenv("HOLDFAST_NAMESPACE", hf.namespace)
+    for name in "LANGSMITH_TRACING", "LANGCHAIN_TRACING_V2":  # They would send traces elsewhere.
+        monkeypatch.delenv(name, raising=False)
 
 
 @pytest.fixture
-def run(request, cluster, hf, monkeypatch):
+def run(request, hf):
     """Gives a function that runs one task of the example, and returns it with its payments."""
 
     def run(fault, *, limit_s=300, **options):
@@ -94,16 +122,11 @@ def run(request, cluster, hf, monkeypatch):
             handler = HANDLERS[request.param](page)
             chat = hf.sessions.create().id
             # The graphs pay before they call the model, which then has to call no tool.
-            payload = "hello" if request.param.startswith(("langgraph", "fastapi")) else "pay"
+            payload = "hello" if request.param in GRAPHS else "pay"
             task = hf.tasks.create("a", id=new_id(), session_id=chat, payload=payload, backoff_ms=1)
             with working(hf, handler, **options):
                 return ended(hf, task.id), page.payments
 
-    shorten_delays(monkeypatch)
-    monkeypatch.setenv("HOLDFAST_ENDPOINTS", cluster.endpoints[0])
-    monkeypatch.setenv("HOLDFAST_NAMESPACE", hf.namespace)
-    for name in "LANGSMITH_TRACING", "LANGCHAIN_TRACING_V2":  # They would send traces elsewhere.
-        monkeypatch.delenv(name, raising=False)
     return run
 
 
@@ -117,7 +140,7 @@ def test_a_question_outlasts_an_outage_and_pays_once(run):
     assert (task.status, types_of(task), payments) == ("succeeded", ["outage"], 1)
 
 
-@pytest.mark.parametrize("run", [n for n in HANDLERS if n.startswith(("pydantic", "openai"))], indirect=True)
+@pytest.mark.parametrize("run", [name for name in HANDLERS if name not in GRAPHS], indirect=True)
 def test_a_stored_tool_is_not_repeated_during_an_outage(run):
     task, payments = run(failing(6, after_tool=True))
     assert (task.status, types_of(task), payments) == ("succeeded", ["outage"], 1)
@@ -128,3 +151,72 @@ def test_a_silent_provider_is_an_outage(run):
     task, _ = run(lambda *_: "comments", limit_s=0.1, outage_ms=1)
     assert (task.status, types_of(task)[0]) == ("failed", "outage")
     assert "Timeout" in task.error.type
+
+
+STREAMING = ["pydantic-ai answer", "fastapi answer"]
+
+
+def answers_of(hf, task):
+    return [str(event.data) for event in hf.sessions.events(task.session_id)]
+
+
+@pytest.mark.parametrize("run", STREAMING, indirect=True)
+def test_a_stream_that_ends_early_is_neither_the_answer_nor_an_outage(run, hf):
+    task, payments = run(failing(1, "half"))
+    assert (task.status, len(task.attempts), payments) == ("succeeded", 1, 1)
+    task, _ = run(lambda *_: "half")
+    assert (task.status, "outage" in types_of(task), answers_of(hf, task)) == ("failed", False, [])
+    assert "stream ended before" in task.error.message
+
+
+@pytest.mark.parametrize("run", ["pydantic-ai answer"], indirect=True)
+def test_a_usage_ends_a_stream_that_has_no_finish_reason(run, hf):
+    task, _ = run(lambda *_: "usage")
+    assert (task.attempt, answers_of(hf, task)) == (1, ["re:"])
+
+
+def test_a_stream_of_the_responses_api_needs_its_final_event(hf):
+    response = {"id": "r", "created_at": 1, "model": "m", "output": [], "status": "in_progress"}
+    delta = {"type": "response.output_text.delta", "item_id": "i", "content_index": 0}
+    events = [
+        {"type": "response.created", "response": response},
+        delta | {"delta": "It is not"},
+        delta | {"delta": " due."},
+        {"type": "response.completed", "response": response | {"status": "completed"}},
+    ]
+    streams = [events, events[:2]]
+
+    def respond(_):
+        text = "".join(f"data: {json.dumps(event)}\n\n" for event in streams.pop())
+        return httpx.Response(200, text=text, headers={"Content-Type": "text/event-stream"})
+
+    client = ASYNC_OPENAI.copy(
+        http_client=httpx.AsyncClient(transport=httpx.MockTransport(respond))
+    )
+    model = OpenAIResponsesModel("m", provider=OpenAIProvider(openai_client=client))
+    handler = Page("pydantic-ai", "http://127.0.0.1", 300).load(TestModel=lambda: model)["answer"]
+    task = hf.tasks.create("a", session_id=hf.sessions.create().id, payload="Due?", backoff_ms=1)
+    with working(hf, handler):
+        assert types_of(ended(hf, task.id)) == ["ModelAPIError"]
+    assert answers_of(hf, task) == ["It is not due."]
+
+
+class StrictModel(BaseChatModel):
+    """Always calls a tool. Like real providers, it rejects an earlier call that has no result."""
+
+    _llm_type = "strict"
+
+    def _generate(self, messages, *args, **options):
+        calls = [call["id"] for each in messages for call in getattr(each, "tool_calls", [])]
+        assert calls == [each.tool_call_id for each in messages if each.type == "tool"]
+        message = AIMessage("Yes.", tool_calls=[{"id": new_id(), "name": "refund", "args": {}}])
+        return ChatResult(generations=[ChatGeneration(message=message)])
+
+
+def test_the_fastapi_chat_answers_after_an_ignored_approval(hf):
+    handler = Page("fastapi", "http://127.0.0.1", 300).load(model=StrictModel())["answer"]
+    chat = hf.sessions.create().id
+    with working(hf, handler):
+        for text in "A refund, please.", "Never mind.", "Hello?":
+            task = hf.tasks.create("a", session_id=chat, payload=text, max_attempts=1)
+            assert ended(hf, task.id).error is None

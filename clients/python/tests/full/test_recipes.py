@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from subprocess import PIPE, Popen, run
 
+import httpx
 import pytest
 
 from cluster import PATIENCE_S, Cluster, take_port, until
@@ -72,6 +73,20 @@ def test_two_tabs_stream_an_answer_and_decide_an_interrupt_once_across_a_restart
             tabs.stdin.close()
             assert tabs.wait() == 0
     assert [(task.status, task.attempt) for task in hf.tasks.list()] == [("succeeded", 1)] * 5
+
+
+def test_deleting_a_chat_deletes_its_thread_unless_a_task_is_unfinished(hf):
+    port = take_port()
+    with serving(port), httpx.Client(base_url=f"http://127.0.0.1:{port}", trust_env=False) as page:
+        id = page.post("/chats").json()
+        page.post(f"/chats/{id}/messages", json={"seen": 0, "text": "Hi"}).raise_for_status()
+        until(lambda: hf.sessions.get(id).last_seq == 3)
+        assert hf.items.list(prefix="lg-py/").to_list()
+        queued = hf.tasks.create("nobody", session_id=id)
+        assert page.delete(f"/chats/{id}").status_code == 409
+        hf.tasks.cancel(queued.id)
+        assert [page.delete(f"/chats/{id}").status_code for _ in range(2)] == [200, 404]
+    assert hf.items.list(prefix="lg-py/").to_list() == []
 
 
 def test_a_trace_continues_from_the_creator_of_a_task_to_its_handler(hf):

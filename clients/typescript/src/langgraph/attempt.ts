@@ -6,6 +6,8 @@ import { INTERRUPT, RESUME, type CheckpointPendingWrite, type PendingWrite } fro
 
 import type { Client } from '../client.js'
 import type { RunningTask } from '../run.js'
+import { onAbort } from '../time.js'
+import type { Breakpoints } from './breakpoints.js'
 import type { Answer, RunRecord, ThreadKeys } from './layout.js'
 import type { WritesRow } from './reader.js'
 import { UNLESS_THERE, type Write } from './requests.js'
@@ -30,15 +32,20 @@ export class Attempt {
   readonly unstored: Write[]
   /** By LangGraph's task. */
   readonly answers = new Map<string, Answer>()
+  /** The newest checkpoint when the first attempt began. */
+  readonly base: string
+  /** The nodes' results that are being stored. */
+  readonly #storing = new Set<Promise<unknown>>()
   readonly #open: Set<string>
   readonly #answered: Set<string>
 
   constructor(
-    task: RunningTask<unknown>,
+    private readonly task: RunningTask<unknown>,
     /** Tells the task from an earlier one with the same id. */
     readonly writer: string,
     private readonly keys: ThreadKeys,
     run: RunRecord,
+    readonly breakpoints: Breakpoints,
   ) {
     this.task_id = task.id
     this.user_id = task.user_id
@@ -47,8 +54,27 @@ export class Attempt {
       { key: keys.run(writer), value: run },
       { key: keys.lastRun, value: { writer } },
     ]
+    this.base = run.base
     this.#open = new Set(run.open)
     this.#answered = new Set(run.answered)
+  }
+
+  /** The task's signal. A cancellation first lets finished nodes be stored, because `invoke` rejects at once. */
+  signal(): AbortSignal {
+    const { task } = this
+    const controller = new AbortController()
+    const abort = (): void => controller.abort(task.signal.reason)
+    onAbort(task.signal, () => {
+      if (task.stop_reason !== 'cancelled' || this.#storing.size === 0) abort()
+      else void Promise.allSettled(this.#storing).then(abort)
+    })
+    return controller.signal
+  }
+
+  /** Awaits the write of a node's result. */
+  async store(write: Promise<void>): Promise<void> {
+    this.#storing.add(write)
+    await write.finally(() => this.#storing.delete(write))
   }
 
   /** Records when an interrupt has followed others, whose answers may still be queued. */

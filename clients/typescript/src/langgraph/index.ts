@@ -78,7 +78,7 @@ export class HoldfastSaver extends BaseCheckpointSaver {
 
   /**
    * The arguments for `invoke` or `stream` in a task's handler. The run writes with the task's epoch, and a further
-   * attempt continues it instead of adding the input again.
+   * attempt continues it instead of adding the input again. A closing worker stops it between two steps.
    */
   async prepare<Input, const Config extends RunConfig>(
     task: RunningTask<unknown>,
@@ -89,8 +89,8 @@ export class HoldfastSaver extends BaseCheckpointSaver {
     if (task.client.namespace !== this.#hf.namespace) {
       throw new InvalidArgument('task', `must be in the saver's namespace, ${this.#hf.namespace}`)
     }
-    const [prepared, configurable] = await prepare(this.#reader(placeOf(config ?? {}).keys), task, input, config)
-    return [prepared as Prepared<Input>, { ...config, signal: config.signal ?? task.signal, configurable }]
+    const prepared = await prepare(this.#reader(placeOf(config ?? {}).keys), task, input, config)
+    return prepared as [Prepared<Input>, Config]
   }
 
   async getTuple(config: RunnableConfig): Promise<CheckpointTuple | undefined> {
@@ -132,7 +132,8 @@ export class HoldfastSaver extends BaseCheckpointSaver {
   }
 
   putWrites(config: RunnableConfig, writes: PendingWrite[], taskId: string, taskPath = ''): Promise<void> {
-    return this.#writer.putWrites(config, writes, taskId, taskPath)
+    const write = this.#writer.putWrites(config, writes, taskId, taskPath)
+    return attemptOf(config)?.store(write) ?? write
   }
 
   override async getDeltaChannelHistory(options: {
@@ -212,7 +213,10 @@ export class HoldfastSaver extends BaseCheckpointSaver {
 
     for await (const { tuple, writes, ends } of reader.load(rows as CheckpointRow[])) {
       this.#writer.rememberEnds(keys, ns, ends)
-      if (attempt !== undefined) tuple.pendingWrites = attempt.rewind(writes, tuple.pendingWrites ?? [])
+      if (attempt === undefined) return tuple
+      tuple.pendingWrites = attempt.rewind(writes, tuple.pendingWrites ?? [])
+      const { writer } = (rows?.[0] as CheckpointRow).value
+      if (writer === attempt.writer && tuple.checkpoint.id !== attempt.base) attempt.breakpoints.rearm(tuple)
       return tuple
     }
     return undefined

@@ -1,18 +1,23 @@
 // Chooses the input of a task's run, so that it takes effect once however often the task runs.
-import type { RunnableConfig } from '@langchain/core/runnables'
+import { mergeConfigs, type RunnableConfig } from '@langchain/core/runnables'
 import { INTERRUPT } from '@langchain/langgraph-checkpoint'
 
 import type { RunningTask } from '../run.js'
 import { stepsOf } from '../steps.js'
 import { Fail } from '../task-errors.js'
 import { Attempt, interruptIds, isInterruptId } from './attempt.js'
+import { Breakpoints } from './breakpoints.js'
 import { ATTEMPT, checkpointIdOf } from './config.js'
+import { Drain } from './drain.js'
 import { lastSegmentOf, type RunRecord } from './layout.js'
 import type { CheckpointRow, Reader } from './reader.js'
 import { only, readRanges, type Row } from './requests.js'
 
 /** With an answer for this id, LangGraph resumes the run but answers no interrupt. */
 const NO_INTERRUPT = '0'.repeat(32)
+
+/** Where LangGraph looks for the `durability` of a run that sets none. */
+const DURABILITY = '__pregel_durability'
 
 interface Command {
   lg_name?: string
@@ -81,22 +86,39 @@ function withBoundAnswers(command: Command, run: RunRecord): Command {
   return new Class({ ...fields, resume: answers.length > 0 ? Object.fromEntries(answers) : { [NO_INTERRUPT]: null } })
 }
 
+function configOf(task: RunningTask<unknown>, attempt: Attempt, given: RunnableConfig): RunnableConfig {
+  // No node begins before the results that lead to it are stored. Otherwise a crash could repeat a finished node.
+  const configurable: Record<string, unknown> = { [DURABILITY]: 'sync', ...given.configurable, [ATTEMPT]: attempt }
+  if (task.user_id !== null) configurable['user_id'] ??= task.user_id
+  // Inside a step, the graph's stop would fail the step.
+  const { control } = given as { control?: unknown }
+  const drain = control || stepsOf(task)?.current ? undefined : new Drain(task)
+  const own = [attempt.breakpoints.callback, ...(drain ? [drain.callback] : [])]
+  const { callbacks } = mergeConfigs(given.callbacks && { callbacks: given.callbacks }, { callbacks: own })
+  const signal = given.signal ?? attempt.signal()
+  return { ...given, ...(drain && { control: drain }), signal, callbacks, configurable }
+}
+
 export async function prepare(
   reader: Reader,
   task: RunningTask<unknown>,
   input: unknown,
   config: RunnableConfig,
-): Promise<[input: unknown, configurable: Record<string, unknown>]> {
+): Promise<[input: unknown, config: RunnableConfig]> {
   const { hf, keys } = reader
   const writer = writerOf(task)
-  const ranges = [reader.rangeOf('', ''), { ...only(keys.run(writer)), bytes: undefined }, only(keys.lastRun)]
-  type Found = [CheckpointRow[], Row<RunRecord>[], Row<{ writer: string }>[]]
-  const [[newest], [stored], [last]] = (await readRanges(hf, ranges)) as Found
+  const stopKey = keys.breakpoint(writer)
+  const record = { ...only(keys.run(writer)), bytes: undefined }
+  const ranges = [reader.rangeOf('', ''), record, only(keys.lastRun), only(stopKey)]
+  type Found = [CheckpointRow[], Row<RunRecord>[], Row<{ writer: string }>[], Row<string>[]]
+  const [[newest], [stored], [last], [stop]] = (await readRanges(hf, ranges)) as Found
   if (stored !== undefined && last !== undefined && !isSameTask(writer, last.value.writer)) {
     throw new Fail('a later task has continued the thread; to repeat this input, create a new task', { retry: false })
   }
 
   const newest_id = newest === undefined ? '' : lastSegmentOf(newest.key)
+  const breakpoints = new Breakpoints(task, stopKey)
+  breakpoints.refuseToPass(stop?.value, newest_id)
   // At an older checkpoint, LangGraph runs the step again, so its interrupts are not known yet.
   const isFork = !['', newest_id].includes(checkpointIdOf(config))
   const command = Object(input) as Command
@@ -108,10 +130,8 @@ export async function prepare(
     run = { base: newest?.value.writer === writer ? '' : newest_id, open: interrupts.open, answered }
   }
 
-  const attempt = new Attempt(task, writer, keys, run)
-  const configurable: Record<string, unknown> = { ...config.configurable, [ATTEMPT]: attempt }
-  if (task.user_id !== null) configurable['user_id'] ??= task.user_id
-  if (newest_id === run.base) return [resume === null ? input : withBoundAnswers(command, run), configurable]
-  delete configurable['checkpoint_id']
-  return [null, configurable]
+  const prepared = configOf(task, new Attempt(task, writer, keys, run, breakpoints), config)
+  if (newest_id === run.base) return [resume === null ? input : withBoundAnswers(command, run), prepared]
+  delete prepared.configurable?.['checkpoint_id']
+  return [null, prepared]
 }

@@ -16,6 +16,7 @@ import type { Client } from '../client.js'
 import { concat } from '../encoding.js'
 import { InvalidArgument, PreconditionFailed } from '../errors.js'
 import { internalsOf } from '../internals.js'
+import { UNSEEN } from './breakpoints.js'
 import { attemptOf, placeOf, userOf } from './config.js'
 import { Digests } from './digests.js'
 import { segmentOf, type CheckpointRecord, type ThreadKeys, type Value, type WritesRecord } from './layout.js'
@@ -68,6 +69,8 @@ export class Writer {
       throw new InvalidArgument('checkpoint.id', 'must be a short id, such as a UUID, because it orders the keys')
     }
     const { channel_values, ...rest } = checkpoint
+    rest.channel_versions = { ...rest.channel_versions }
+    delete rest.channel_versions[UNSEEN] // With it, no approval would pass a breakpoint.
     const attempt = attemptOf(config)
     const channels = Object.keys(channel_values)
       .filter((channel) => Object.hasOwn(checkpoint.channel_versions, channel))

@@ -13,6 +13,7 @@ from langgraph.checkpoint.base import PendingWrite
 from langgraph.checkpoint.serde.types import INTERRUPT, RESUME
 
 from .. import AsyncTask, Task
+from ._breakpoints import Breakpoints
 from ._layout import Answer, RunRecord, ThreadKeys, WritesRecord
 from ._plans import Write
 from ._requests import Row
@@ -40,6 +41,8 @@ class Attempt:
         self.writer = writer
         # These writes are added to every commit of the run, until one commit has succeeded.
         self.unstored = [Write(keys.run(writer), run), Write(keys.last_run, {"writer": writer})]
+        self.base = run["base"]
+        self.breakpoints = Breakpoints(task, keys.breakpoint(writer))
         self.answers: dict[str, Answer] = {}  # This run's answers, by LangGraph's task id.
         self._keys = keys
         self._open, self._answered = set(run["open"]), set(run["answered"])

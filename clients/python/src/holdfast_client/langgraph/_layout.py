@@ -108,6 +108,9 @@ class ThreadKeys:
     def run(self, writer: str) -> str:
         return f"{self.all}r/{segment_of(writer)}"
 
+    def breakpoint(self, writer: str) -> str:
+        return f"{self.all}b/{segment_of(writer)}"
+
     def interrupt(self, interrupt_id: str) -> str:
         return f"{self.all}i/{interrupt_id}"
 

@@ -4,7 +4,9 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any
 
+from langchain_core.callbacks import BaseCallbackHandler
 from langchain_core.runnables import RunnableConfig
+from langchain_core.runnables.config import merge_configs
 from langgraph.checkpoint.serde.base import SerializerProtocol
 from langgraph.checkpoint.serde.types import INTERRUPT
 from langgraph.types import Command
@@ -13,6 +15,7 @@ from .. import AsyncTask, Fail, InvalidArgument, Task
 from .._background.step import enclosing_step
 from ._attempts import NO_TASK, Attempt, interrupt_ids, is_interrupt_id
 from ._config import ATTEMPT, Place, configurable_of, place_of
+from ._drain import Drain
 from ._layout import RunRecord, ThreadKeys, last_segment_of
 from ._pieces import read_pieces
 from ._plans import Plan
@@ -106,6 +109,19 @@ def _without_stored_update(command: Command[Any], rows: list[WritesRow], writer:
     return command
 
 
+def _config_of(task: Task | AsyncTask, attempt: Attempt, given: RunnableConfig) -> RunnableConfig:
+    # Unlike in TypeScript, `durability` keeps its default. Subgraphs would inherit "sync", with
+    # which LangGraph fails in those that have `checkpointer=False`.
+    configurable = {**configurable_of(given), ATTEMPT: attempt}
+    if configurable.get("user_id") is None and task.user_id is not None:
+        configurable["user_id"] = task.user_id
+    own: list[BaseCallbackHandler] = [attempt.breakpoints]
+    if enclosing_step(task._run) is None:  # Inside a step, the graph's stop would fail the step.
+        own.append(Drain(task._run))
+    merged = merge_configs({"callbacks": given.get("callbacks")}, {"callbacks": own})
+    return {**given, "callbacks": merged["callbacks"], "configurable": configurable}
+
+
 def prepare(
     namespace: str,
     serde: SerializerProtocol,
@@ -119,8 +135,13 @@ def prepare(
         raise InvalidArgument("task", f"must be in the saver's namespace, {namespace}")
     place = place_of(config)
     keys, writer = place.keys, _writer_of(task)
-    newest, runs, last = yield from read_ranges(
-        [range_of(Place(keys, "", "")), only(keys.run(writer), PAGE_BYTES), only(keys.last_run)]
+    newest, runs, last, stops = yield from read_ranges(
+        [
+            range_of(Place(keys, "", "")),
+            only(keys.run(writer), PAGE_BYTES),
+            only(keys.last_run),
+            only(keys.breakpoint(writer)),
+        ]
     )
     if runs and last and not _is_same_task(writer, last[0].value["writer"]):
         problem = "a later task has continued the thread; to repeat this input, create a new task"
@@ -142,9 +163,9 @@ def prepare(
             base="" if is_own else newest_id, open=sorted(interrupts), answered=answered
         )
 
-    configurable = {**configurable_of(config), ATTEMPT: Attempt(task, writer, keys, run)}
-    if configurable.get("user_id") is None and task.user_id is not None:
-        configurable["user_id"] = task.user_id
+    attempt = Attempt(task, writer, keys, run)
+    attempt.breakpoints.refuse_to_pass(stops[0].value if stops else None, newest_id)
+    config = _config_of(task, attempt, config)
     has_advanced = newest_id != run["base"]
     if has_advanced:
         given = None
@@ -152,5 +173,5 @@ def prepare(
         given = given if resume is None else _with_bound_answers(given, run)
         given = _without_stored_update(given, rows, writer)
     if has_advanced or (runs and not is_fork and given is None):
-        configurable.pop("checkpoint_id", None)
-    return given, {**config, "configurable": configurable}
+        config["configurable"].pop("checkpoint_id", None)
+    return given, config

@@ -73,7 +73,7 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
         """Returns the input and config to pass to `invoke` or `stream` in a task's handler.
 
         The run's writes are fenced by the task's epoch. A retry continues the run instead of adding
-        the input again.
+        the input again. A closing worker stops the graph between two steps.
         """
         return run(self._hf, prepare(self._hf.namespace, self.serde, task, input, config))
 
@@ -220,6 +220,9 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
                 self._cache.note_read(keys.values(place.ns, channel), end)
             if attempt is None:
                 return loaded.saved
+            is_own = rows[0].value.get("writer") == attempt.writer
+            if is_own and loaded.saved.checkpoint["id"] != attempt.base:
+                attempt.breakpoints.rearm(loaded.saved)
             writes = attempt.rewind(loaded.writes, loaded.saved.pending_writes or [])
             return loaded.saved._replace(pending_writes=writes)
         return None

@@ -15,6 +15,7 @@ from langgraph.checkpoint.serde.base import SerializerProtocol
 from langgraph.checkpoint.serde.types import ERROR, RESUME
 
 from .. import InvalidArgument, PreconditionFailed
+from ._breakpoints import UNSEEN
 from ._cache import Cache
 from ._config import Place, attempt_of, place_of, text_of, user_of
 from ._layout import CheckpointRecord, Value, WritesRecord, segment_of
@@ -58,6 +59,8 @@ class Writer:
         channels = {channel: str(versions[channel]) for channel in values if channel in versions}
         changed = {name: self._dump(values[name]) for name in channels if name in new_versions}
         body = {name: member for name, member in checkpoint.items() if name != "channel_values"}
+        # With UNSEEN, no approval would pass a breakpoint.
+        body["channel_versions"] = {name: each for name, each in versions.items() if name != UNSEEN}
         meta: dict[str, Any] = {**get_checkpoint_metadata(self._config, metadata)}
         if self._attempt is not None:
             meta["holdfast_task_id"] = self._attempt.task_id

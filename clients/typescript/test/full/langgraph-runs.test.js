@@ -1,0 +1,159 @@
+// Runs from `prepare` at breakpoints, in closing workers and in cancelled tasks. These rely on details of LangGraph, so
+// oldest-peers.test.js also runs them.
+// Needs Node.js 20.
+import assert from 'node:assert/strict'
+
+import { isLeaving } from '../../dist/esm/run.js'
+import { Cluster, until } from '../lib/cluster.js'
+import { emptyClient, gate, runTask } from '../lib/integrations.js'
+import { load, skip, test } from '../lib/langgraph.js'
+
+const { Command, MessagesAnnotation, RunControl, START, StateGraph, interrupt } = await load('@langchain/langgraph')
+const { HoldfastSaver } = await load('holdfast-client/langgraph')
+const cluster = skip || (await Cluster.start({ size: 1 }))
+
+const THREAD = { configurable: { thread_id: 'chat' } }
+const QUESTION = { messages: ['Pay.'] }
+
+async function setUp(options) {
+  const hf = await emptyClient(cluster, { onError() {}, ...options })
+  const [saver, starts] = [new HoldfastSaver(hf), []]
+  /** The nodes run in sequence. Each is a compiled graph, or a function whose starts are recorded. */
+  function graphOf(nodes, options = { checkpointer: saver }) {
+    const recorded = (name, node) => async () => (starts.push(name), await node(), { messages: [name] })
+    const steps = Object.entries(nodes).map(([name, node]) => [name, node.invoke ? node : recorded(name, node)])
+    return new StateGraph(MessagesAnnotation).addSequence(steps).addEdge(START, steps[0][0]).compile(options)
+  }
+  const invoke = async (graph, task, input, more) =>
+    graph.invoke(...(await saver.prepare(task, input, { ...THREAD, ...more })))
+  return { hf, saver, starts, graphOf, invoke }
+}
+
+const nothing = () => {}
+const failOnce = (task) => assert.notEqual(task.attempt, 1, 'the first attempt fails')
+
+for (const [breakpoint, node, status] of [
+  ['interruptBefore', 'pay', 'succeeded'],
+  ['interruptAfter', 'plan', 'failed'],
+]) {
+  for (const mode of ['sync', 'async', 'exit', 'command']) {
+    test(`only an approval passes ${breakpoint} (${mode})`, async () => {
+      const { hf, saver, starts, graphOf, invoke } = await setUp()
+      const isCommand = mode === 'command'
+      const plan = () => isCommand && interrupt('Which bill?')
+      const pay = () => assert(starts.at(-2) === 'pay', 'the first payment fails')
+      const graph = graphOf({ plan, pay }, { checkpointer: saver, [breakpoint]: [node] })
+      const more = isCommand ? {} : { durability: mode }
+      if (isCommand) await runTask(hf, {}, (task) => invoke(graph, task, QUESTION).then(nothing))
+      const input = isCommand ? new Command({ resume: 'This one.', update: { messages: ['Chosen.'] } }) : QUESTION
+
+      const asking = await runTask(hf, {}, (task) => invoke(graph, task, input, more).then(() => failOnce(task)))
+      assert.deepEqual([asking.status, asking.attempt, starts.includes('pay')], [status, 2, false])
+      if (status === 'failed') assert.match(asking.error.message, /interrupt\(\)/)
+
+      const approval = await runTask(hf, {}, (task) => invoke(graph, task, null, more).then(nothing))
+      assert.deepEqual([approval.status, starts.slice(-2)], ['succeeded', ['pay', 'pay']])
+    })
+  }
+
+  test(`a handler may approve ${breakpoint} by itself`, async () => {
+    const { hf, saver, starts, graphOf, invoke } = await setUp()
+    const graph = graphOf({ plan: nothing, pay: nothing }, { checkpointer: saver, [breakpoint]: [node] })
+    await runTask(hf, {}, async (task) => {
+      for (const input of [QUESTION, null]) await invoke(graph, task, input)
+    })
+    assert.deepEqual(starts, ['plan', 'pay'])
+  })
+
+  test(`the retry of an approval does not pass the next ${breakpoint} of a subgraph`, async () => {
+    const { hf, starts, graphOf, invoke } = await setUp()
+    const nodes = breakpoint === 'interruptBefore' ? ['plan', 'pay'] : ['look', 'plan']
+    const graph = graphOf({ inner: graphOf({ look: nothing, plan: nothing, pay: nothing }, { [breakpoint]: nodes }) })
+    await runTask(hf, {}, (task) => invoke(graph, task, QUESTION).then(nothing))
+    await runTask(hf, {}, (task) => invoke(graph, task, null).then(() => failOnce(task)))
+    assert.deepEqual(starts, ['look', 'plan'])
+  })
+}
+
+test('a retry continues a subgraph, and keeps the callbacks of the graph and the config', async () => {
+  const { hf, starts, graphOf, invoke } = await setUp()
+  const called = new Set()
+  const callbacksOf = (name) => [{ awaitHandlers: true, handleChainStart: () => void called.add(name) }]
+  const model = () => assert(starts.at(-2) === 'model', 'the first call fails')
+  const inner = graphOf({ pay: nothing, model }, {})
+  const graph = graphOf({ plan: nothing, inner }).withConfig({ callbacks: callbacksOf('graph') })
+  await runTask(hf, {}, (task) => invoke(graph, task, QUESTION, { callbacks: callbacksOf('config') }).then(nothing))
+  assert.deepEqual(starts, ['plan', 'pay', 'model', 'model'])
+  await until(() => called.size === 2)
+})
+
+test('a node begins only when the previous step is stored', async () => {
+  const { hf, saver, graphOf, invoke } = await setUp()
+  const events = []
+  const put = saver.put.bind(saver)
+  saver.put = (...values) => put(...values).finally(() => events.push('stored'))
+  const graph = graphOf({ plan: () => events.splice(0), pay: () => events.push('pay') })
+  await runTask(hf, {}, (task) => invoke(graph, task, QUESTION).then(nothing))
+  assert.deepEqual(events, ['stored', 'pay', 'stored'])
+})
+
+/** Runs a graph whose first node closes its worker, and then calls another graph. Returns the task. */
+async function closeDuringFirstNode({ hf, graphOf }, innerOptions, handle) {
+  const closing = gate()
+  let running
+  const inner = graphOf({ a: nothing, b: nothing }, innerOptions)
+  async function first() {
+    closing.open(worker.close())
+    await until(() => isLeaving(running))
+    await inner.invoke(QUESTION)
+  }
+  const graph = graphOf({ first, second: nothing })
+  const worker = hf.worker('agent', (task) => handle(graph, (running = task)), { grace_ms: 5000 })
+  await hf.tasks.create({ id: 't', agent_id: 'agent', max_attempts: 1 })
+  await closing
+  return { graph, task: await hf.tasks.get('t') }
+}
+
+for (const innerOptions of [{}, { checkpointer: false }]) {
+  test(`a closing worker stops the graph, but not one with ${JSON.stringify(innerOptions)} in a node`, async () => {
+    const context = await setUp()
+    const { hf, starts, invoke } = context
+    const { graph, task } = await closeDuringFirstNode(context, innerOptions, (graph, task) =>
+      invoke(graph, task, QUESTION).catch(() => task.effects.items.put('apology', true)),
+    )
+    assert.deepEqual([task.status, starts, await hf.items.get('apology')], ['queued', ['first', 'a', 'b'], undefined])
+    const { status } = await runTask(hf, { id: 't' }, (task) => invoke(graph, task, QUESTION).then(nothing))
+    assert.deepEqual([status, starts], ['succeeded', ['first', 'a', 'b', 'second']])
+  })
+}
+
+test('a closing worker stops no graph inside a step, or with its own control', async () => {
+  const handlers = [
+    (invoke, graph, task) => task.step('graph', () => invoke(graph, task, QUESTION).then(nothing)),
+    (invoke, graph, task) => invoke(graph, task, QUESTION, { control: new RunControl() }).then(nothing),
+  ]
+  for (const handle of handlers) {
+    const context = await setUp()
+    const { task } = await closeDuringFirstNode(context, {}, (...values) => handle(context.invoke, ...values))
+    assert.deepEqual([task.status, context.starts.at(-1)], ['succeeded', 'second'])
+  }
+})
+
+test('a node whose result is being stored when its task is cancelled is not repeated by a manual retry', async () => {
+  let running, hasHeld
+  async function holdResult(url, init) {
+    if (!hasHeld && starts.includes('pay') && String(init.body).includes('task_path')) {
+      hasHeld = true
+      await hf.tasks.cancel('t')
+      await until(() => running.signal.aborted)
+      await hf.tasks.wait('t', { wait_ms: 300 }) // Time for a worker that does not wait to end the task.
+    }
+    return fetch(url, init)
+  }
+  const { hf, starts, graphOf, invoke } = await setUp({ fetch: holdResult })
+  const graph = graphOf({ pay: nothing, model: nothing })
+  const run = () => runTask(hf, { id: 't' }, (task) => invoke(graph, (running = task), QUESTION).then(nothing))
+  assert.equal((await run()).status, 'cancelled')
+  await hf.tasks.retry('t')
+  assert.deepEqual([(await run()).status, starts], ['succeeded', ['pay', 'model']])
+})
