@@ -3,10 +3,11 @@
 import argparse
 import signal
 import sys
+from collections.abc import Iterator
 from contextlib import ExitStack, closing
 from pathlib import Path
 
-from . import pull
+from . import pull, steady
 from .cgroups import Group, Unavailable
 from .holdfast import Holdfast
 from .model import COLD_CLIENTS, Job, Machine, Model
@@ -16,8 +17,8 @@ from .table import Table, say
 from .volume import Volume, make_mounts_private
 
 SPARE_VOLUME_BYTES = 16 << 30  # Room for logs, and for the data that the chat turns add.
-# Each of these parts fills its own data and prints its own table. The other parts share both.
-SEPARATE_PARTS = "variants", "aging", "pull", "prepared"
+# These parts have their own data and their own table. The other parts share both.
+SEPARATE_PARTS = "variants", "aging", "steady", "pull", "prepared"
 
 COMPARISON_NOTES = """\
 One server each, with the same sessions and events. Every measurement starts with an empty page
@@ -34,12 +35,14 @@ was made without limits, and is not included."""
 PREPARED_NOTES = """\
 The copy and the only full backup were made before the turns, without limits. Both restores start
 with an empty page cache, and end when the node is ready."""
-
-PULL_NOTES = """\
-One server each, with an empty page cache at each pull. Holdfast's state is aged. The copy goes to a
-second machine, and 60 chat turns per second run meanwhile, except in the rows "alone". "snapshot"
-is "holdfast snapshot save". "backup" is the same with --max-age 36h, or curl of the newest full
-backup if the build lacks that flag, or a plain pg_basebackup."""
+LIGHT_LOAD_NOTES = """\
+One server each, with an empty page cache at each start. Holdfast's state is aged, and its local
+archive is on, except with three nodes. "Log wait" is the calculated time of a log write in the
+disk's queue. The strict disk has 5 ms of credit and no latency. The lenient one has 1 s of credit,
+and takes 0.6 ms to read and 0.9 ms to write. A pull copies the state from the strict disk to a
+second machine, beside 60 chat turns per second, except in the rows "alone". "snapshot" is
+"holdfast snapshot save". "backup" is the same with --max-age 36h, or a plain pg_basebackup. The
+"full backup" goes to the node's local archive, and includes a test restore."""
 
 
 def measure(system: Holdfast | Postgres, part: str) -> dict[str, float]:
@@ -135,22 +138,36 @@ def compare_aged_sizes(model: Model, options: argparse.Namespace) -> None:
     print(AGING_NOTES)
 
 
-def compare_pulls(model: Model, options: argparse.Namespace) -> None:
+def light_loads(
+    model: Model, options: argparse.Namespace, parts: list[str], server: Holdfast | Postgres
+) -> Iterator[dict[str, float]]:
+    yield {"state, GB": server.state_bytes / 1e9}
+    if "steady" in parts:
+        yield from steady.measure(model, server, options.long * (server.title != "earlier"))
+        if isinstance(server, Holdfast):
+            yield from server.steady_cluster()
+    for _ in range(model.rounds * ("pull" in parts)):
+        yield from pull.measure(model, server)
+        if isinstance(server, Holdfast):
+            yield server.backup_beside_turns()
+
+
+def compare_light_loads(model: Model, options: argparse.Namespace, parts: list[str]) -> None:
     table = Table()
     say("filling Holdfast")
-    node = Holdfast(model, options.size, is_aged=True)
+    # The earlier build writes the data, because it may not know the newer one's feature level.
+    earlier = Path(options.earlier) if options.earlier else None
+    node = Holdfast(model, options.size, is_aged=True, earlier=earlier)
     systems: list[Holdfast | Postgres] = [node]
     if options.postgres == "true":
         say("filling PostgreSQL")
         systems.append(Postgres(model, node.n_sessions_before_aging))
-    servers = [*systems, *([node.run_by(Path(options.earlier))] if options.earlier else [])]
+    servers = [node.run_by("Holdfast", model.build), *systems] if earlier else systems
     for server in servers:
-        table.add(server.title, {"state, GB": server.state_bytes / 1e9})
-    for server in servers * model.rounds:
-        for figures in pull.measure(model, server):
+        for figures in light_loads(model, options, parts, server):
             table.add(server.title, figures)
     table.show([server.title for server in servers])
-    print(PULL_NOTES)
+    print(LIGHT_LOAD_NOTES)
     for system in systems:
         system.close()
 
@@ -202,6 +219,7 @@ def parse_arguments() -> argparse.Namespace:
         parser.add_argument(flag, required=True, type=lambda text: Path(text).resolve())
     for flag in "--size", "--iops", "--disk-rate", "--rounds", "--seconds", "--warmup", "--turns":
         parser.add_argument(flag, required=True, type=int)
+    parser.add_argument("--long", required=True, type=int)
     for flag in "--parts", "--postgres", "--earlier", "--transfer-rate":
         parser.add_argument(flag, required=True)
     for flag in "--memory", "--ports":
@@ -249,8 +267,8 @@ def main() -> None:
             compare_variants(model, options)
         if "aging" in parts:
             compare_aged_sizes(model, options)
-        if "pull" in parts:
-            compare_pulls(model, options)
+        if "steady" in parts or "pull" in parts:
+            compare_light_loads(model, options, parts)
         if "prepared" in parts:
             (compare_prepared_builds if options.earlier else compare_prepared_sizes)(model, options)
 

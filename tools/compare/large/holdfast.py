@@ -7,10 +7,11 @@ import random
 import shutil
 import signal
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from . import steady
 from .api import NAMESPACE, Api
 from .cgroups import Group, evict
 from .history import ACTIVE_SESSIONS, FEW_ACTIVE_SESSIONS, History, age, fill
@@ -100,11 +101,12 @@ class Holdfast:
             self.state_bytes = node.api.state_bytes()
             self._n_events = node.api.get(f"{NAMESPACE}/stats")["events"]
 
-    def run_by(self, earlier: Path) -> "Holdfast":
-        """Returns a copy that runs an earlier build on the same data directory."""
+    def run_by(self, title: str, build: Path) -> "Holdfast":
+        """Returns a copy that runs another build on the same data directory."""
         other = copy.copy(self)
-        other.title, other._build = "earlier", earlier
-        other._node = Node(self._model, earlier, self.title, 1)
+        other.title, other._build = title, build
+        other._nodes = [Node(self._model, build, self.title, number) for number in (1, 2, 3)]
+        other._node, other._other = other._nodes[:2]
         return other
 
     def close(self) -> None:
@@ -145,6 +147,13 @@ class Holdfast:
             with measured(self._first) as job:
                 self._node.administer("archive", "now")
         return job
+
+    def backup_beside_turns(self) -> dict[str, float]:
+        with self.cold_server(), steady.observed(self._model, self) as load:
+            start_s = time.time()
+            self._node.administer("archive", "now")
+            end_s = time.time()
+        return {"full backup: s": end_s - start_s, **load.figures("full backup", start_s, end_s)}
 
     def restore(self, build: Path | None = None) -> Job:
         build = build or self._build
@@ -245,6 +254,22 @@ class Holdfast:
             while any(m["role"] != "voter" for m in self._node.api.get("/v1/cluster")["members"]):
                 time.sleep(0.2)
 
+    @contextlib.contextmanager
+    def _cold_nodes(self, model: Model, n_nodes: int, archive: str) -> Iterator[None]:
+        """Runs one node or a cluster with empty page caches, and then discards their changes."""
+        with self._discarding_changes(), contextlib.ExitStack() as stack:
+            if n_nodes > 1:
+                self._add_voters()
+            # Start the nodes in parallel, because none is ready without a majority. The pool must
+            # outlive them, because --pdeathsig kills a node when the starting thread exits.
+            pool = stack.enter_context(ThreadPoolExecutor(n_nodes))
+            servers = []
+            for node, machine in zip(self._nodes[:n_nodes], model.machines, strict=False):
+                evict(node.directory)
+                servers.append(node.running(machine.group, f"--archive={archive}"))
+            list(pool.map(stack.enter_context, servers))
+            yield
+
     def turns(
         self, model: Model, *load_flags: str, archive: str = "none", is_cluster: bool = False
     ) -> Iterator[Round]:
@@ -252,21 +277,20 @@ class Holdfast:
         machines = model.machines[: len(nodes)]
         flags = ["--workload=turns", f"--connections={TURN_CLIENTS}", *load_flags]
         flags += [f"--endpoint={node.address}" for node in nodes[1:]]
-        with self._discarding_changes(), contextlib.ExitStack() as stack:
-            if is_cluster:
-                self._add_voters()
-            # Start the nodes in parallel, because none is ready without a majority. The pool must
-            # outlive them, because --pdeathsig kills a node when the starting thread exits.
-            pool = stack.enter_context(ThreadPoolExecutor(len(nodes)))
-            servers = []
-            for node, machine in zip(nodes, machines, strict=True):
-                evict(node.directory)
-                servers.append(node.running(machine.group, f"--archive={archive}"))
-            list(pool.map(stack.enter_context, servers))
+        with self._cold_nodes(model, len(nodes), archive):
             yield from steady_rounds(model, machines, lambda seconds: self._load(seconds, *flags))
 
+    def steady_cluster(self) -> Iterator[dict[str, float]]:
+        """The light load on three nodes, each with its own disk. The clients use the first."""
+        with self._cold_nodes(self._model, len(self._nodes), "none"):
+            title = f"three nodes, {STEADY_TURNS_PER_S}/s"
+            yield from steady.rounds(self._model, self, title, STEADY_TURNS_PER_S)
+
+    def log_files(self) -> Iterable[Path]:
+        return self._node.directory.glob("raft/open-*")
+
     @contextlib.contextmanager
-    def steady_turns(self) -> Iterator[list[Turn]]:
+    def steady_turns(self, per_s: int) -> Iterator[list[Turn]]:
         # Keep the load generator's output off the throttled volumes.
         output = self._model.machines[0].volume.path.with_name("turns.log")
         command: Command = [
@@ -275,7 +299,7 @@ class Holdfast:
             "--workload=turns",
             "--print-turns",
             f"--connections={TURN_CLIENTS}",
-            f"--rate={STEADY_TURNS_PER_S}",
+            f"--rate={per_s}",
             f"--duration={PATIENCE_S}",
         ]
         turns: list[Turn] = []

@@ -9,13 +9,13 @@ from pathlib import Path
 
 from .cgroups import Group
 from .programs import run
-from .volume import Volume
+from .volume import STRICT, Behavior, Volume
 
 COLD_CLIENTS = 16
 CACHED_CLIENTS = 4
 CACHED_READS_PER_S = 40
 TURN_CLIENTS = 64
-STEADY_TURNS_PER_S = 60  # The background load during a backup download (pull.py).
+STEADY_TURNS_PER_S = 60  # The light load, also beside a backup.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -38,9 +38,15 @@ class Model:
     # The server runs on the first machine. A restored server or a new member runs on the second.
     machines: list[Machine]
 
-    def limit_volumes(self) -> None:
+    def limit_volumes(self, behavior: Behavior = STRICT) -> None:
         for machine in self.machines:
-            machine.volume.limit(self.iops, self.bytes_per_s)
+            machine.volume.limit(self.iops, self.bytes_per_s, behavior)
+
+    @contextlib.contextmanager
+    def behaving(self, behavior: Behavior) -> Iterator[None]:
+        self.limit_volumes(behavior)
+        yield
+        self.limit_volumes()
 
     @contextlib.contextmanager
     def unlimited(self) -> Iterator[None]:

@@ -15,7 +15,6 @@ from .model import (
     CACHED_CLIENTS,
     CACHED_READS_PER_S,
     COLD_CLIENTS,
-    STEADY_TURNS_PER_S,
     TURN_CLIENTS,
     Job,
     Load,
@@ -192,9 +191,9 @@ class Postgres:
         return load
 
     @contextlib.contextmanager
-    def steady_turns(self) -> Iterator[list[Turn]]:
+    def steady_turns(self, per_s: int) -> Iterator[list[Turn]]:
         """Runs pgbench during the block. SIGALRM ends it normally, so that it writes its log."""
-        flags = {"turn": [*self._turn_flags(), f"--rate={STEADY_TURNS_PER_S}"], "expire": []}
+        flags = {"turn": [*self._turn_flags(), f"--rate={per_s}"], "expire": []}
         turns: list[Turn] = []
         with contextlib.ExitStack() as stack:
             checks = []
@@ -209,6 +208,9 @@ class Postgres:
         self._take_log("expire")
         turns += self._take_log("turn")
         self._n_sessions += len(turns) // 10
+
+    def log_files(self) -> Iterable[Path]:
+        return self._server.directory.glob("pg_wal/0*")
 
     def pulls(self, directory: Path) -> dict[str, Pull]:
         return {"backup": Pull(self._base_backup_command(directory / "copy"))}

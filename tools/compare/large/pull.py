@@ -10,11 +10,11 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Protocol
 
-from .model import Load, Model, Turn
+from . import steady
+from .model import Model
 from .programs import Command, Failed, command_line
 from .volume import Requests, Volume
 
-WARMUP_S = 5
 LOOK_S = 0.05
 
 
@@ -24,14 +24,7 @@ class Pull:
     is_written_first: bool = False  # True if the server writes the whole file before sending it.
 
 
-class Server(Protocol):
-    title: str
-
-    def cold_server(self) -> contextlib.AbstractContextManager[None]: ...
-
-    def steady_turns(self) -> contextlib.AbstractContextManager[list[Turn]]:
-        """Runs chat turns at a fixed rate. On exit, the list has all turns due during the block."""
-
+class Server(steady.Server, Protocol):
     def pulls(self, directory: Path) -> dict[str, Pull]: ...
 
 
@@ -101,34 +94,16 @@ def _run(model: Model, server: Server, name: str) -> Course:
     return course
 
 
-def _latency(turns: list[Turn], title: str, start_s: float, end_s: float) -> dict[str, float]:
-    """The latency of the turns that were scheduled to start in this period, whenever they ended."""
-    latencies_ms = [turn.latency_ms for turn in turns if start_s <= turn.due_s <= end_s]
-    if not latencies_ms:
-        return {}
-    load = Load.of(latencies_ms, len(latencies_ms) / (end_s - start_s))
-    return {f"{title}: turn, p50, ms": load.p50_ms, f"{title}: turn, p99, ms": load.p99_ms}
-
-
-def without_pull(model: Model, server: Server) -> dict[str, float]:
-    with server.cold_server(), server.steady_turns() as turns:
-        time.sleep(min(WARMUP_S, model.warmup_s))
-        start_s = time.time()
-        time.sleep(model.seconds)
-    return _latency(turns, "no pull", start_s, start_s + model.seconds)
-
-
 def beside_turns(model: Model, server: Server, name: str, pull: Pull) -> dict[str, float]:
-    with server.cold_server(), server.steady_turns() as turns:
-        time.sleep(min(WARMUP_S, model.warmup_s))
+    with server.cold_server(), steady.observed(model, server) as load:
         course = _run(model, server, name)
     first, last = course.first_byte, course.last_byte
     figures = {f"{name}: whole pull, s": course.end.time_s - course.start.time_s}
     if pull.is_written_first:
         figures[f"{name}, writing: s"] = first.time_s - course.start.time_s
-        figures |= _latency(turns, f"{name}, writing", course.start.time_s, first.time_s)
+        figures |= load.figures(f"{name}, writing", course.start.time_s, first.time_s)
     figures[f"{name}, download: s"] = last.time_s - first.time_s
-    figures |= _latency(turns, f"{name}, download", first.time_s, last.time_s)
+    figures |= load.figures(f"{name}, download", first.time_s, last.time_s)
     figures[f"{name}, download: mean queue depth"] = course.queue_depth()
     figures[f"{name}: file, GB"] = course.size_bytes / 1e9
     return figures
@@ -153,7 +128,6 @@ def alone(model: Model, server: Server, name: str) -> dict[str, float]:
 
 def measure(model: Model, server: Server) -> Iterator[dict[str, float]]:
     """Runs one round, and yields the figures of each measurement."""
-    yield without_pull(model, server)
     for name, pull in server.pulls(Path()).items():
         yield beside_turns(model, server, name, pull)
     yield alone(model, server, "backup")

@@ -9,14 +9,20 @@ import ctypes
 import dataclasses
 import os
 import signal
+import struct
+import time
+from collections.abc import Iterator
 from pathlib import Path
+from typing import NamedTuple
 
 from .cgroups import Unavailable
 from .programs import Failed, run, serving
 
 CLONE_NEWNS = 0x20000
+TRACED = struct.Struct("5Q")  # struct traced in bench-volume.c.
 # Imitate a cloud volume, which counts a request above 256 KiB as several and has no cache to flush.
-QUEUE_SETTINGS = {"max_sectors_kb": "256", "write_cache": "write through"}
+# The read-ahead is the usual one. A loop device keeps that of its previous use.
+QUEUE_SETTINGS = {"max_sectors_kb": "256", "write_cache": "write through", "read_ahead_kb": "128"}
 
 
 def make_mounts_private() -> None:
@@ -27,6 +33,29 @@ def make_mounts_private() -> None:
     if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNS) != 0:
         raise Unavailable(f"could not create a volume: {os.strerror(ctypes.get_errno())}")
     run(["mount", "--make-rprivate", "/"])
+
+
+@dataclasses.dataclass(frozen=True)
+class Behavior:
+    """How a disk applies its limits. See struct limits in bench-volume.c."""
+
+    name: str
+    credit_us: int
+    read_us: int = 0
+    write_us: int = 0
+
+
+STRICT = Behavior("strict", credit_us=5000)
+# AWS reports throttling per second, and a request to its volumes takes about this long.
+LENIENT = Behavior("lenient", credit_us=1_000_000, read_us=600, write_us=900)
+
+
+class Request(NamedTuple):
+    arrival_s: float  # Unix time.
+    wait_ms: float  # In the disk's queue.
+    offset: int
+    size: int
+    is_write: bool
 
 
 @dataclasses.dataclass(frozen=True)
@@ -53,9 +82,11 @@ class Volume:
         image.touch()
         os.truncate(image, size_bytes)
         self._file.touch()
+        self._trace = path.with_suffix(".trace")
         with contextlib.ExitStack() as stack:
-            command, log = [server, image, self._file], path.with_suffix(".log")
+            command, log = [server, image, self._file, self._trace], path.with_suffix(".log")
             stack.enter_context(serving(command, None, log, self._is_served, signal.SIGTERM))
+            self.limit(0, 0)
             self._mount(stack)
             stack.callback(self.limit, 0, 0)
             self._stack = stack.pop_all()
@@ -82,9 +113,30 @@ class Volume:
         finally:
             run(["losetup", "--detach", device])  # Takes effect when the device is unmounted.
 
-    def limit(self, iops: int, bytes_per_s: int) -> None:
+    def limit(self, iops: int, bytes_per_s: int, behavior: Behavior = STRICT) -> None:
         """Sets the volume's limits. 0 means unlimited."""
-        os.setxattr(self._file, "user.limits", f"{iops} {bytes_per_s}".encode())
+        numbers = iops, bytes_per_s, behavior.credit_us, behavior.read_us, behavior.write_us
+        self._limits = " ".join(map(str, numbers)).encode()
+        os.setxattr(self._file, "user.limits", self._limits)
+
+    def _traced_bytes(self) -> int:
+        os.setxattr(self._file, "user.limits", self._limits)  # Flushes the trace.
+        return self._trace.stat().st_size // TRACED.size * TRACED.size
+
+    @contextlib.contextmanager
+    def traced(self) -> Iterator[list[Request]]:
+        """On exit, the list has the requests that arrived during the block under a limit."""
+        start = self._traced_bytes()
+        requests: list[Request] = []
+        yield requests
+        with self._trace.open("rb") as trace:
+            trace.seek(start)
+            records = TRACED.iter_unpack(trace.read(self._traced_bytes() - start))
+        boot_s = time.time() - time.monotonic()
+        requests += (
+            Request(boot_s + arrival_ns / 1e9, wait_ns / 1e6, offset, size, bool(is_write))
+            for arrival_ns, wait_ns, offset, size, is_write in records
+        )
 
     def requests(self) -> Requests:
         """The block device's cumulative I/O counters."""

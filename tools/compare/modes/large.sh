@@ -12,11 +12,12 @@ to_bytes() {
 }
 
 run_large() {
-    local known='backup|restore|join|reads|turns|kill|variants|aging|pull|prepared'
+    local known='backup|restore|join|reads|turns|kill|variants|aging|steady|pull|prepared'
     local -a memories sizes
     [[ $parts, =~ ^(($known),)+$ ]] || die "--parts $parts is not a list of ${known//|/, }"
     [[ $iops =~ ^[0-9]+$ ]] || die "--iops $iops is not a number"
     [[ $warmup =~ ^[0-9]+$ ]] || die "--warmup $warmup is not a number"
+    [[ $long =~ ^[0-9]+$ ]] || die "--long $long is not a number"
     [[ $turns =~ ^[1-9][0-9]*$ ]] || die "--turns $turns is not a positive number"
     to_bytes size 1M
     to_bytes disk_rate 0
@@ -29,6 +30,6 @@ run_large() {
     describe_machine
     run_package large --size "$size" --parts "$parts" --turns "$turns" --memory "${memories[@]}" --iops "$iops" \
         --disk-rate "$disk_rate" --rounds "$rounds" --seconds "$seconds" --warmup "$warmup" --postgres "$with_postgres" \
-        --earlier "$earlier" --transfer-rate "$transfer_rate" \
+        --earlier "$earlier" --transfer-rate "$transfer_rate" --long "$long" \
         --ports "${api[1]}" "${peer[1]}" "${api[2]}" "${peer[2]}" "${api[3]}" "${peer[3]}"
 }
