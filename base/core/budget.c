@@ -14,6 +14,10 @@
 /* The minimum log size per checkpoint. A smaller value would force more flushes. A larger one
  * would need more memory, because libraft keeps the log entries of two checkpoint intervals. */
 #define LEAST_CHECKPOINT_BYTES (16U << 20)
+/* The limits at BUDGET_FULL_BYTES. With more memory, only the bytes of a flush grow, and not its
+ * pages: more records share each page, and the worst flush makes no more disk requests. */
+#define FULL_FLUSH_BYTES      (128U << 20)
+#define FULL_CHECKPOINT_BYTES (64U << 20)
 
 /* Interpolate linearly from @least at BUDGET_LEAST_BYTES to @most at BUDGET_FULL_BYTES. */
 static uint64_t scale(uint64_t memory_bytes, uint64_t least, uint64_t most)
@@ -28,6 +32,19 @@ static uint64_t scale(uint64_t memory_bytes, uint64_t least, uint64_t most)
                        (BUDGET_FULL_BYTES - BUDGET_LEAST_BYTES);
 }
 
+/* Like scale() up to @full, and then linearly to @most at BUDGET_AMPLE_BYTES. */
+static uint64_t scale_further(uint64_t memory_bytes, uint64_t least, uint64_t full, uint64_t most)
+{
+    if (memory_bytes <= BUDGET_FULL_BYTES) {
+        return scale(memory_bytes, least, full);
+    }
+    if (memory_bytes >= BUDGET_AMPLE_BYTES) {
+        return most;
+    }
+    return full + (most - full) * (memory_bytes - BUDGET_FULL_BYTES) /
+                      (BUDGET_AMPLE_BYTES - BUDGET_FULL_BYTES);
+}
+
 struct budget budget_of(uint64_t memory_bytes)
 {
     /* The minimum body_bytes fits two request bodies, each of which may take twice its size
@@ -38,9 +55,11 @@ struct budget budget_of(uint64_t memory_bytes)
         .answer_bytes = scale(memory_bytes, 2ull * LIMIT_READ_BYTES, LIMIT_LARGE_ANSWERS_BYTES),
         .pending_bytes = scale(memory_bytes, 2ull * LIMIT_COMMAND_BYTES, LIMIT_PENDING_BYTES),
         .apply_bytes = scale(memory_bytes, 2ull * LIMIT_UNEXECUTED_BYTES, LIMIT_APPLY_BYTES),
-        .flush_bytes = scale(memory_bytes, LEAST_FLUSH_BYTES, LIMIT_FLUSH_BYTES),
+        .flush_bytes =
+            scale_further(memory_bytes, LEAST_FLUSH_BYTES, FULL_FLUSH_BYTES, LIMIT_FLUSH_BYTES),
         .flush_pages = scale(memory_bytes, LEAST_FLUSH_PAGES, LIMIT_FLUSH_PAGES),
-        .checkpoint_bytes = scale(memory_bytes, LEAST_CHECKPOINT_BYTES, LIMIT_CHECKPOINT_BYTES),
+        .checkpoint_bytes = scale_further(memory_bytes, LEAST_CHECKPOINT_BYTES,
+                                          FULL_CHECKPOINT_BYTES, LIMIT_CHECKPOINT_BYTES),
         .kept_bytes = scale(memory_bytes, LEAST_KEPT_BYTES, MOST_KEPT_BYTES),
         .waits_for_large_flush = memory_bytes < BUDGET_FULL_BYTES,
     };

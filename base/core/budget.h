@@ -10,9 +10,11 @@
 #include <stdint.h>
 
 /* Below BUDGET_LEAST_BYTES of memory, the log and the largest transaction may not fit. From
- * BUDGET_FULL_BYTES up, all limits have their full values from limits.h. */
+ * BUDGET_FULL_BYTES up, all limits have their full values from limits.h, except for flush_bytes
+ * and checkpoint_bytes, which reach theirs at BUDGET_AMPLE_BYTES. */
 #define BUDGET_LEAST_BYTES (512ull << 20)
 #define BUDGET_FULL_BYTES  (2ull << 30)
+#define BUDGET_AMPLE_BYTES (4ull << 30)
 
 struct budget {
     uint64_t body_bytes;       /* Large request bodies; at most LIMIT_LARGE_BODIES_BYTES. */

@@ -136,9 +136,9 @@
 #define LIMIT_APPLY_BYTES       (64u << 20) /* Committed entries that wait for the apply thread. */
 #define LIMIT_REPLAY_ENTRIES    4096u       /* A new node gets the state instead of more. */
 #define LIMIT_REPLAY_RATE       (16u << 20) /* Bytes per second of log that its state is ahead of. */
-#define LIMIT_FLUSH_BYTES           (128u << 20) /* Executed, and in no flush yet; ... */
+#define LIMIT_FLUSH_BYTES           (384u << 20) /* Executed, and in no flush yet; ... */
 #define LIMIT_FLUSH_PAGES           81920u       /* ... and the pages that this may change. */
-#define LIMIT_CHECKPOINT_BYTES      (64u << 20)  /* Of log between two checkpoints. */
+#define LIMIT_CHECKPOINT_BYTES      (128u << 20) /* Of log between two checkpoints. */
 #define LIMIT_PEER_QUEUE_BYTES  (32u << 20) /* Bytes queued towards one peer. */
 #define LIMIT_FRAME_BYTES       (8u << 20) /* One frame between peers: a bundle and its envelope. */
 #define LIMIT_ARRIVAL_MS        10000u     /* An incomplete message counts as contact this long. */

@@ -181,9 +181,9 @@ bool cluster_start_node(struct cluster *cluster, unsigned i)
     if (!cluster->elects_quickly) {
         arguments[prefix++] = "--election-timeout=2000";
     }
-    if (cluster->has_short_logs) {
-        arguments[prefix++] = "--checkpoint-size=4M";
-    }
+    /* The default depends on the machine's memory. */
+    arguments[prefix++] =
+        cluster->has_short_logs ? "--checkpoint-size=4M" : "--checkpoint-size=64M";
     if (cluster->authority[0] != '\0') {
         arguments[prefix++] = "--authority";
         arguments[prefix++] = cluster->authority;

@@ -16,7 +16,7 @@
 /* A log holds up to two checkpoint sizes; the ballast is three. */
 #define BALLAST_CHECKPOINTS 3
 #define BALLAST_ITEMS       220
-#define BALLAST_BYTES       900000 /* Of an item, with the default size of 64 MiB, ... */
+#define BALLAST_BYTES       900000 /* Of an item, with a checkpoint size of 64 MiB, ... */
 #define SHORT_BALLAST_BYTES 56250  /* ... and with short logs. */
 
 static void take_answer(struct answer *answer, enum http_outcome outcome, unsigned status,

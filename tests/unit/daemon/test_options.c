@@ -268,7 +268,7 @@ static void waits_and_the_checkpoint_size_have_defaults_and_ranges(void **state)
         {"--slow-request", "1", "3600000", "0", "3600001"},
         {"--reload-interval", "1", "10", "0", "11"},
         {"--memory-limit", "64M", "1T", "67108863", "much"},
-        {"--checkpoint-size", "1M", "64M", "1048575", "67108865"},
+        {"--checkpoint-size", "1M", "128M", "1048575", "134217729"},
     };
     struct fixture *f = *state;
 

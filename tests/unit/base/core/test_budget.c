@@ -18,7 +18,7 @@ static uint64_t sum_of(struct budget budget)
 
 static void with_enough_memory_the_limits_are_the_largest(void **state)
 {
-    static const uint64_t sizes[] = {BUDGET_FULL_BYTES, BUDGET_FULL_BYTES + 1, UINT64_MAX};
+    static const uint64_t sizes[] = {BUDGET_AMPLE_BYTES, BUDGET_AMPLE_BYTES + 1, UINT64_MAX};
 
     (void)state;
     for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
@@ -33,6 +33,21 @@ static void with_enough_memory_the_limits_are_the_largest(void **state)
         assert_int_equal(budget.checkpoint_bytes, LIMIT_CHECKPOINT_BYTES);
         assert_false(budget.waits_for_large_flush);
     }
+}
+
+static void beyond_2_gib_only_flushes_and_checkpoints_grow(void **state)
+{
+    const struct budget full = budget_of(BUDGET_FULL_BYTES);
+    const struct budget larger = budget_of(3072 * MIB);
+
+    (void)state;
+    assert_int_equal(full.flush_bytes, 128 * MIB);
+    assert_int_equal(full.checkpoint_bytes, 64 * MIB);
+    assert_int_equal(full.flush_pages, LIMIT_FLUSH_PAGES);
+    assert_false(full.waits_for_large_flush);
+    assert_int_equal(larger.flush_bytes, 256 * MIB);
+    assert_int_equal(larger.checkpoint_bytes, 96 * MIB);
+    assert_int_equal(sum_of(larger) - sum_of(full), (128 + 2 * 32) * MIB);
 }
 
 static void without_memory_each_limit_still_holds_the_largest_request(void **state)
@@ -52,7 +67,7 @@ static void the_limits_grow_with_the_memory_and_by_less(void **state)
 {
     (void)state;
     assert_int_equal(sum_of(budget_of(0)), sum_of(budget_of(BUDGET_LEAST_BYTES)));
-    for (uint64_t bytes = BUDGET_LEAST_BYTES; bytes < BUDGET_FULL_BYTES; bytes += MIB) {
+    for (uint64_t bytes = BUDGET_LEAST_BYTES; bytes < BUDGET_AMPLE_BYTES; bytes += MIB) {
         assert_in_range(sum_of(budget_of(bytes + MIB)) - sum_of(budget_of(bytes)), 1, MIB);
     }
 }
@@ -70,6 +85,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(with_enough_memory_the_limits_are_the_largest),
+        cmocka_unit_test(beyond_2_gib_only_flushes_and_checkpoints_grow),
         cmocka_unit_test(without_memory_each_limit_still_holds_the_largest_request),
         cmocka_unit_test(the_limits_grow_with_the_memory_and_by_less),
         cmocka_unit_test(few_addresses_go_mostly_to_memory_and_many_to_the_map),
