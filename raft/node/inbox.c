@@ -202,7 +202,9 @@ void inbox_executed(struct inbox *inbox, struct applied *work)
     bool is_urgent = work->kind == APPLIED_DURABLE || work->entry.size > LIMIT_ENTRY_BYTES / 4;
     bool wake = false;
 
-    post_answers(&inbox->results);
+    if (!work->is_dropped) { /* The results of an entry that has failed may be wrong. */
+        post_answers(&inbox->results);
+    }
     lock(inbox);
     queue_push(&inbox->executed, &work->link); /* Also when closed: it has to be released. */
     if (++inbox->n_executed >= INBOX_EXECUTED || is_urgent) {

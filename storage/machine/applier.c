@@ -14,7 +14,8 @@
  * what is unflushed is full beside the flush that runs.
  *
  * What can go wrong: any failure of the machine or a flush is told by on_failure() once, and
- * nothing is executed, flushed or given back from then on; the process is about to end. */
+ * nothing is executed, flushed or given back from then on; the process is about to end. If it closes
+ * the applier first, that gives the remaining work back as dropped. */
 #include "storage/machine/applier.h"
 
 #include <errno.h>
@@ -88,6 +89,7 @@ struct applier {
     uint64_t asked_ns;     /* When the first of it came. */
     bool may_wait;         /* All of it. */
     struct queue promised; /* For the flush that runs. */
+    struct queue dropped;  /* After a failure. */
     uint64_t oldest_ns;    /* When the oldest unflushed entry was executed; 0: there is none. */
     unsigned delay_percent; /* Of the flush delay, for the next flush. */
     uint64_t flush_due_ns;  /* See plan_flush_ns(). */
@@ -125,9 +127,11 @@ static void fail(struct applier *applier, const struct error *error)
     }
 }
 
-static void give_to_owner(const struct applier *applier, struct applied *work)
+static void give_to_owner(struct applier *applier, struct applied *work)
 {
-    if (work->on_done != NULL) {
+    if (applier->failed) {
+        queue_push(&applier->dropped, &work->link);
+    } else if (work->on_done != NULL) {
         work->on_done(work);
     } else {
         applier->options.on_done(applier->options.data, work);
@@ -199,9 +203,7 @@ static void give_back(struct applier *applier, struct queue *queue)
 
     while ((link = queue_pop(queue)) != NULL) {
         atomic_fetch_sub(&applier->queued_entries, 1);
-        if (!applier->failed) {
-            give_to_owner(applier, CONTAINER_OF(link, struct applied, link));
-        }
+        give_to_owner(applier, CONTAINER_OF(link, struct applied, link));
     }
 }
 
@@ -567,9 +569,7 @@ static void run_one(struct applier *applier, struct applied *work)
     }
     atomic_fetch_sub(&applier->queued_bytes, bytes);
     atomic_fetch_sub(&applier->queued_entries, 1);
-    if (!applier->failed) {
-        give_to_owner(applier, work);
-    }
+    give_to_owner(applier, work);
 }
 
 static void ask_for_durability(struct applier *applier, struct applied *work)
@@ -699,6 +699,7 @@ enum status applier_open(const struct applier_options *options, struct applier *
     queue_init(&a->waits);
     queue_init(&a->asked);
     queue_init(&a->promised);
+    queue_init(&a->dropped);
     atomic_store(&a->visible_index, position.applied_index);
     atomic_store(&a->visible_revision, position.revision);
     atomic_store(&a->visible_time_ms, position.time_ms);
@@ -818,6 +819,23 @@ void applier_statistics(const struct applier *applier, struct applier_statistics
     statistics->executed_index = atomic_load(&applier->visible_index);
 }
 
+/* Both threads have ended. Work with its own on_done() is left out, because its owner is gone. */
+static void give_back_dropped(struct applier *applier)
+{
+    struct link *link;
+
+    queue_append(&applier->dropped, &applier->promised);
+    queue_append(&applier->dropped, &applier->asked);
+    while ((link = queue_pop(&applier->dropped)) != NULL) {
+        struct applied *work = CONTAINER_OF(link, struct applied, link);
+
+        if (work->on_done == NULL) {
+            work->is_dropped = true;
+            applier->options.on_done(applier->options.data, work);
+        }
+    }
+}
+
 void applier_close(struct applier *applier)
 {
     lock(applier);
@@ -826,5 +844,6 @@ void applier_close(struct applier *applier)
     unlock(applier);
     CHECK(pthread_join(applier->thread, NULL) == 0);
     end_flusher(applier);
+    give_back_dropped(applier);
     release(applier);
 }

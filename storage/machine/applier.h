@@ -40,6 +40,7 @@ struct applied {
     uint64_t state_index;
     uint64_t state_hash[2];
     uint64_t state_time_ms;
+    bool is_dropped; /* Filled in: the applier has failed, so this is only to be released. */
     /* Filled in for APPLIED_ENTRY. */
     uint64_t revision_before;
     struct maintenance_report maintenance;
@@ -73,7 +74,7 @@ MUST_USE enum status applier_open(const struct applier_options *options, struct 
 /* Any thread: queue work, in order. */
 void applier_push(struct applier *applier, struct applied *work);
 size_t applier_queued_bytes(const struct applier *applier);
-/* Any thread: on_failure() was called, so no work is given back any more. */
+/* Any thread: on_failure() was called, so no work is given back before applier_close(). */
 bool applier_has_failed(const struct applier *applier);
 
 /* Any thread: what readers can see. */

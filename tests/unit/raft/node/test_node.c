@@ -32,8 +32,7 @@
 const char *__lsan_default_suppressions(void);
 const char *__lsan_default_suppressions(void)
 {
-    /* An applier that has failed gives no work back (applier.h), because the daemon exits. */
-    return "leak:libraft.so\nleak:on_commit\nleak:batch_own\n";
+    return "leak:libraft.so\n";
 }
 
 struct fixture {

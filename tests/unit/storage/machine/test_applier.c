@@ -306,7 +306,7 @@ static void what_is_durable_is_flushed_with_what_the_log_has_stored(void **state
     assert_int_equal(position.stored, 1);
 }
 
-static void a_failure_is_told_once_and_nothing_is_given_back_after_it(void **state)
+static void a_failure_is_told_once_and_later_work_is_dropped(void **state)
 {
     struct fixture *f = *state;
     struct machine_position position;
@@ -317,12 +317,15 @@ static void a_failure_is_told_once_and_nothing_is_given_back_after_it(void **sta
     push_put(f, "b");
     push_put(f, "c");
     wait_done(f, 3);
+    assert_int_equal(f->n_done, 1);
     applier_close(f->applier);
     f->applier = NULL;
 
     assert_int_equal(f->n_failures, 1);
     assert_int_equal(f->failure, STATUS_CORRUPT);
-    assert_int_equal(f->n_done, 1);
+    assert_int_equal(f->n_done, 3);
+    assert_false(f->done[0]->is_dropped);
+    assert_true(f->done[1]->is_dropped && f->done[2]->is_dropped);
     assert_int_equal(machine_position(f->state->store, &position, &f->state->error), STATUS_OK);
     assert_true(position.applied_index <= 1);
 }
@@ -475,7 +478,7 @@ int main(void)
         TEST(a_reader_is_told_when_what_it_waits_for_is_visible),
         TEST(a_wait_that_gave_up_is_not_told),
         TEST(what_is_durable_is_flushed_with_what_the_log_has_stored),
-        TEST(a_failure_is_told_once_and_nothing_is_given_back_after_it),
+        TEST(a_failure_is_told_once_and_later_work_is_dropped),
         TEST(closing_finishes_and_commits_what_is_queued),
         TEST(a_new_applier_starts_where_the_last_one_ended),
         TEST(its_numbers_say_what_it_did),
