@@ -36,6 +36,7 @@ libbase_a_SOURCES = \
 	base/os/cron.c base/os/cron.h \
 	base/os/file_tree.c base/os/file_tree.h \
 	base/os/files.c base/os/files.h \
+	base/os/foreground.c base/os/foreground.h \
 	base/os/interposed.c base/os/interposed.h \
 	base/os/job_warning.c base/os/job_warning.h \
 	base/os/log.c base/os/log.h \
@@ -88,6 +89,7 @@ unit_tests += \
 	tests/unit/base/net/test_tls \
 	tests/unit/base/os/test_cron \
 	tests/unit/base/os/test_files_replace \
+	tests/unit/base/os/test_foreground \
 	tests/unit/base/os/test_log_calls \
 	tests/unit/base/os/test_log_ecs \
 	tests/unit/base/os/test_saved_text \

@@ -29,12 +29,17 @@ uint64_t clock_wall_ms(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / NS_PER_MS;
 }
 
-void clock_sleep_ms(uint64_t ms)
+void clock_sleep_ns(uint64_t ns)
 {
-    const struct timespec span = {.tv_sec = (time_t)(ms / 1000),
-                                  .tv_nsec = (long)(ms % 1000) * 1000000};
+    const struct timespec span = {.tv_sec = (time_t)(ns / NS_PER_S),
+                                  .tv_nsec = (long)(ns % NS_PER_S)};
 
     (void)nanosleep(&span, NULL); /* Cut short is fine. */
+}
+
+void clock_sleep_ms(uint64_t ms)
+{
+    clock_sleep_ns(ms * NS_PER_MS);
 }
 
 void clock_condition_init(pthread_cond_t *condition)

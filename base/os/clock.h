@@ -15,6 +15,7 @@ uint64_t clock_wall_ms(void);
 
 /* It may end earlier: a signal came. */
 void clock_sleep_ms(uint64_t ms);
+void clock_sleep_ns(uint64_t ns);
 
 /* A condition that is waited for by clock_ns(). */
 void clock_condition_init(pthread_cond_t *condition);

@@ -8,12 +8,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/core/memory.h"
+#include "base/os/foreground.h"
+#include "base/os/usage.h"
 
 enum status files_error(const char *action, const char *path, struct error *error)
 {
@@ -55,15 +56,37 @@ bool files_sync_range(int fd, uint64_t offset, size_t size, unsigned flags)
            errno == ENOSYS || errno == EPERM; /* A sandbox does not know the call. */
 }
 
-enum status files_write_back(int fd, uint64_t offset, size_t size, const char *path,
-                             struct error *error)
+/* Start writing the slice that ends at @end to the disk, and wait for the slice before it. */
+static bool write_back(int fd, uint64_t end)
 {
-    unsigned wait =
+    const unsigned wait =
         SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
+    const uint64_t start = end - FILES_GENTLE_BYTES;
 
-    if (!files_sync_range(fd, offset, size, SYNC_FILE_RANGE_WRITE) ||
-        (offset >= size && !files_sync_range(fd, offset - size, size, wait))) {
-        return files_error("write", path, error);
+    return files_sync_range(fd, start, FILES_GENTLE_BYTES, SYNC_FILE_RANGE_WRITE) &&
+           (start == 0 ||
+            files_sync_range(fd, start - FILES_GENTLE_BYTES, FILES_GENTLE_BYTES, wait));
+}
+
+/* The write() calls are sliced too, because a kernel with large folios writes back a whole one. */
+enum status files_write_gently(int fd, uint64_t offset, struct slice bytes, const char *path,
+                               struct error *error)
+{
+    while (bytes.size > 0) {
+        const size_t room = FILES_GENTLE_BYTES - offset % FILES_GENTLE_BYTES;
+        const size_t size = bytes.size < room ? bytes.size : room;
+        enum status status;
+
+        foreground_yield();
+        status = files_write(fd, slice_of(bytes.data, size), path, error);
+        if (status != STATUS_OK) {
+            return status;
+        }
+        offset += size;
+        bytes = slice_from(bytes, size);
+        if (size == room && !write_back(fd, offset)) {
+            return files_error("write", path, error);
+        }
     }
     return STATUS_OK;
 }
@@ -89,14 +112,6 @@ enum status files_read(int fd, uint64_t offset, size_t size, const char *path, s
     return STATUS_OK;
 }
 
-/* How many blocks this thread has read from disks. */
-static long blocks_read(void)
-{
-    struct rusage usage;
-
-    return getrusage(RUSAGE_THREAD, &usage) == 0 ? usage.ru_inblock : 0;
-}
-
 enum status files_read_gently(int fd, uint64_t offset, size_t size, const char *path,
                               struct buffer *bytes, struct error *error)
 {
@@ -108,13 +123,15 @@ enum status files_read_gently(int fd, uint64_t offset, size_t size, const char *
         const uint64_t boundary = offset - offset % FILES_GENTLE_BYTES + FILES_GENTLE_BYTES;
         const size_t wanted = (size_t)((boundary < end ? boundary : end) - offset);
         const size_t before = bytes->size;
-        const long blocks = blocks_read();
-        enum status status = files_read(fd, offset, wanted, path, bytes, error);
+        const uint64_t read_before = usage_thread_read_bytes();
+        enum status status;
 
+        foreground_yield();
+        status = files_read(fd, offset, wanted, path, bytes, error);
         if (status != STATUS_OK) {
             return status;
         }
-        if (blocks_read() != blocks) {
+        if (usage_thread_read_bytes() != read_before) {
             (void)posix_fadvise(fd, (off_t)offset, (off_t)wanted, POSIX_FADV_DONTNEED);
         }
         if (bytes->size - before < wanted) {

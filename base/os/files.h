@@ -15,12 +15,12 @@ void files_hold_standard(void);
 /* Write all of @bytes to @fd; "could not write "PATH": why". */
 MUST_USE enum status files_write(int fd, struct slice bytes, const char *path, struct error *error);
 
-/* For a large file that is written in pieces of @size bytes, after the one at @offset: have the
- * disk begin with it, and wait for the piece before it. The system would collect them, and then
- * keep the disk busy for longer than those who sync a log beside it can wait. Makes nothing
- * durable. */
-MUST_USE enum status files_write_back(int fd, uint64_t offset, size_t size, const char *path,
-                                      struct error *error);
+/* The same for a large file that is written beside more urgent work, at its position @offset. The
+ * disk gets at most two slices of FILES_GENTLE_BYTES at a time. The kernel would collect much more,
+ * and a log write would then wait behind it. Makes nothing durable. */
+#define FILES_GENTLE_BYTES (128u << 10) /* 1 ms on a disk of 125 MB/s. */
+MUST_USE enum status files_write_gently(int fd, uint64_t offset, struct slice bytes,
+                                        const char *path, struct error *error);
 
 /* sync_file_range(), where the system has it for @fd. False, with errno: the disk has failed to
  * write some part of the file. Linux says so only once: a later fsync() would succeed. */
@@ -33,7 +33,6 @@ MUST_USE enum status files_read(int fd, uint64_t offset, size_t size, const char
 /* The same for a large file that is read once, beside more urgent work: the disk gets one small
  * request at a time, and what came from it does not stay in the page cache. This turns off
  * read-ahead for @fd. */
-#define FILES_GENTLE_BYTES (128u << 10) /* 1 ms on a disk of 125 MB/s. */
 MUST_USE enum status files_read_gently(int fd, uint64_t offset, size_t size, const char *path,
                                        struct buffer *bytes, struct error *error);
 

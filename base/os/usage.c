@@ -171,6 +171,13 @@ uint64_t usage_thread_major_faults(void)
     return getrusage(RUSAGE_THREAD, &usage) == 0 ? (uint64_t)usage.ru_majflt : 0;
 }
 
+uint64_t usage_thread_read_bytes(void)
+{
+    struct rusage usage;
+
+    return getrusage(RUSAGE_THREAD, &usage) == 0 ? (uint64_t)usage.ru_inblock * 512 : 0;
+}
+
 unsigned usage_descriptors(void)
 {
     DIR *directory = opendir("/proc/self/fd");

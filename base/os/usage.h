@@ -20,6 +20,8 @@ uint64_t usage_processor_ns(void);
 
 /* Page faults of the calling thread that waited for a disk. */
 uint64_t usage_thread_major_faults(void);
+/* Bytes that the calling thread has requested from disks, including prefetched ones. */
+uint64_t usage_thread_read_bytes(void);
 
 /* The number of open file descriptors. Takes time proportional to that number. */
 unsigned usage_descriptors(void);

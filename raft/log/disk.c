@@ -7,11 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/os/files.h"
-#include "base/os/log.h"
 #include "base/core/memory.h"
 #include "base/core/queue.h"
-#include "raft/model/identity.h"
+#include "base/os/files.h"
+#include "base/os/foreground.h"
+#include "base/os/log.h"
 #include "raft/log/ignored_errors.h"
 #include "raft/log/loaded.h"
 #include "raft/log/log_submitter.h"
@@ -19,6 +19,7 @@
 #include "raft/log/promise.h"
 #include "raft/log/reached.h"
 #include "raft/log/temporary_file.h"
+#include "raft/model/identity.h"
 
 /* Segments are filled with zeros before they are used, and a start waits for the first two. The
  * largest entry fits into one. */
@@ -127,6 +128,7 @@ static int on_append(struct raft_io *io, struct raft_io_append *request,
     for (unsigned i = 0; i < n; i++) {
         preallocation_note_used(entries[i].buf.len);
     }
+    foreground_note();
     return reached_append(disk->reached, request, entries, n, cb);
 }
 

@@ -13,8 +13,9 @@
 
 #include "base/core/slice.h"
 
-#define PREFETCH_RUNS         16u
-#define PREFETCH_WINDOW_BYTES (2u << 20) /* Maximum prefetch distance ahead of a run. */
+#define PREFETCH_RUNS 16u
+/* Maximum prefetch distance ahead of a run: 2 ms in the queue of a cloud disk. */
+#define PREFETCH_WINDOW_BYTES (256u << 10)
 /* A scan evicts the store's pages from the page cache after reading this many record bytes. */
 #define PREFETCH_DROP_BYTES (8u << 20)
 

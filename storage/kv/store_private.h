@@ -81,6 +81,7 @@ struct scrub {
     size_t position_size;
     uint64_t sum[2]; /* Over the file's records up to there. */
     struct scrub_progress progress;
+    struct prefetch prefetch;
 };
 
 /* The last store_sample_pages() of the active memtable. The writer's. */

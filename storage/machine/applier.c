@@ -14,8 +14,8 @@
  * what is unflushed is full beside the flush that runs.
  *
  * What can go wrong: any failure of the machine or a flush is told by on_failure() once, and
- * nothing is executed, flushed or given back from then on; the process is about to end. If it closes
- * the applier first, that gives the remaining work back as dropped. */
+ * nothing is executed, flushed or given back from then on; the process is about to end. If it
+ * closes the applier first, that gives the remaining work back as dropped. */
 #include "storage/machine/applier.h"
 
 #include <errno.h>
@@ -27,6 +27,7 @@
 #include "base/core/limits.h"
 #include "base/core/memory.h"
 #include "base/os/clock.h"
+#include "base/os/foreground.h"
 #include "base/os/log.h"
 #include "base/os/thread.h"
 #include "base/os/watchdog.h"
@@ -77,7 +78,7 @@ struct applier {
     atomic_uint_least64_t scrub_nanoseconds;
     atomic_uint_least64_t scrub_ended_ns;
     atomic_bool failed;
-    atomic_bool is_flush_urgent;
+    atomic_uint flush_haste_percent; /* See paced_writes_begin(). */
     atomic_uint_least64_t last_flush_ns;
 
     struct scrub_schedule scrub; /* The flush thread's own. */
@@ -251,6 +252,15 @@ static bool flush_is_due(const struct applier *applier)
     return clock_ns() >= applier->flush_due_ns || applier->used >= THROTTLE_AIM;
 }
 
+/* How far the pauses of the running flush must shrink, to end before anything waits for it. */
+static unsigned flush_haste_percent(const struct applier *applier)
+{
+    if (applier->is_behind || (!queue_is_empty(&applier->asked) && !applier->may_wait)) {
+        return PACED_WRITES_URGENT;
+    }
+    return (unsigned)(PACED_WRITES_URGENT * applier->used / THROTTLE_FROM);
+}
+
 /* Freeze what is unflushed and have it flushed. Nothing is being flushed. */
 static void start_flush(struct applier *applier)
 {
@@ -265,7 +275,7 @@ static void start_flush(struct applier *applier)
     applier->flush_due_ns = UINT64_MAX;
     applier->flush_began_ns = clock_ns();
     applier->used = 0;
-    atomic_store(&applier->is_flush_urgent, applier->is_behind);
+    atomic_store(&applier->flush_haste_percent, flush_haste_percent(applier));
     applier->is_behind = false;
     if (!frozen) {
         give_back(applier, &applier->asked);
@@ -294,13 +304,12 @@ static void finish_flush(struct applier *applier)
 
 static void wait_for_flush(struct applier *applier)
 {
-    atomic_store(&applier->is_flush_urgent, true);
+    atomic_store(&applier->flush_haste_percent, PACED_WRITES_URGENT);
     lock(applier);
     while (applier->is_flushing && !applier->failed) {
         CHECK(pthread_cond_wait(&applier->wake, &applier->mutex) == 0);
     }
     unlock(applier);
-    atomic_store(&applier->is_flush_urgent, false);
     finish_flush(applier);
 }
 
@@ -308,10 +317,12 @@ static void wait_for_flush(struct applier *applier)
 static void slow_down(struct applier *applier, double added)
 {
     uint64_t now_ns = clock_ns();
+    unsigned haste_percent;
 
-    if (applier->used > THROTTLE_FROM) {
-        applier->is_behind = true;
-        atomic_store(&applier->is_flush_urgent, true);
+    applier->is_behind = applier->is_behind || applier->used > THROTTLE_FROM;
+    haste_percent = flush_haste_percent(applier);
+    if (haste_percent > atomic_load(&applier->flush_haste_percent)) {
+        atomic_store(&applier->flush_haste_percent, haste_percent);
     }
     applier->rest_ns +=
         throttle_rest_ns(added, applier->used, now_ns - applier->resumed_ns,
@@ -385,7 +396,7 @@ static void flush(struct applier *applier)
         /* Before the state: what a crash takes from the journal is then executed again. */
         journal_sync(applier->options.journal);
     }
-    paced_writes_begin(&applier->is_flush_urgent);
+    paced_writes_begin(&applier->flush_haste_percent);
     status = store_flush(applier->options.store, &error);
     paced_writes_end();
     if (status != STATUS_OK) {
@@ -550,6 +561,7 @@ static void run_one(struct applier *applier, struct applied *work)
     struct error error;
 
     if (!applier->failed) {
+        foreground_note();
         status = execute(applier, work, &error);
         status = status == STATUS_OK ? note_due(applier, &error) : status;
         status = status == STATUS_OK ? machine_commit(applier->machine, &error) : status;
@@ -566,6 +578,7 @@ static void run_one(struct applier *applier, struct applied *work)
         work->state_time_ms = machine_time_ms(applier->machine);
         note_step(applier, work, before);
         publish(applier);
+        foreground_note();
     }
     atomic_fetch_sub(&applier->queued_bytes, bytes);
     atomic_fetch_sub(&applier->queued_entries, 1);

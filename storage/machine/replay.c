@@ -13,6 +13,7 @@
 #include "base/core/memory.h"
 #include "base/os/thread.h"
 #include "base/os/usage.h"
+#include "storage/kv/flush/paced_writes.h"
 #include "storage/schema/feature.h"
 
 #define LOOK_ENTRIES 64u /* After so many, as it takes a commit. */
@@ -51,6 +52,9 @@ static void *run_flusher(void *data)
     enum status status;
 
     thread_set_name("replay-flush");
+    if (replay->source == REPLAY_ARCHIVE_GENTLE) {
+        paced_writes_begin_job();
+    }
     CHECK(pthread_mutex_lock(&replay->mutex) == 0);
     while (!replay->is_closing || replay->is_flushing) {
         if (!replay->is_flushing) {

@@ -12,7 +12,8 @@ struct replay;
 enum replay_source {
     REPLAY_OWN_LOG, /* The node's own, which has them on disk: machine_set_stored(). */
     REPLAY_ARCHIVE,
-    REPLAY_ARCHIVE_ALONE /* The same, with the memory that a node would need for other things. */
+    REPLAY_ARCHIVE_GENTLE, /* The same, with flushes that keep the disk's queue short. */
+    REPLAY_ARCHIVE_ALONE /* An archive, with the memory that a node would need for other things. */
 };
 
 /* @store is borrowed until replay_close(). As machine_open(). */

@@ -1,8 +1,9 @@
 #include "storage/snapshot/image_export.h"
 
 #include "base/core/check.h"
-#include "base/os/files.h"
 #include "base/core/limits.h"
+#include "base/os/files.h"
+#include "base/os/foreground.h"
 #include "storage/kv/record.h"
 
 #define WRITE_BYTES (1u << 20)
@@ -19,21 +20,14 @@ struct walk {
     uint64_t unreported; /* Bytes of records since the last report: the image may be far smaller. */
 };
 
-static enum status write_file(const struct walk *walk, struct slice bytes)
-{
-    enum status status = files_write(walk->options->fd, bytes, "an image", walk->error);
-
-    return status == STATUS_OK ? files_write_back(walk->options->fd, walk->written, bytes.size,
-                                                  "an image", walk->error)
-                               : status;
-}
-
 static enum status write_all(struct walk *walk)
 {
     const struct image_export *options = walk->options;
     struct slice bytes = buffer_slice(&walk->out);
-    enum status status = options->write != NULL ? options->write(options->data, bytes, walk->error)
-                                                : write_file(walk, bytes);
+    enum status status =
+        options->write != NULL
+            ? options->write(options->data, bytes, walk->error)
+            : files_write_gently(options->fd, walk->written, bytes, "an image", walk->error);
 
     walk->written += bytes.size;
     buffer_clear(&walk->out);
@@ -103,6 +97,7 @@ static enum status walk_records(struct walk *walk, struct txn *txn, struct image
         status = image_writer_may_add(writer, key) ? add_record(walk, writer, key, payload)
                                                    : report_disorder(walk, txn);
         if (status == STATUS_OK) {
+            foreground_yield();
             step = cursor_next(cursor, &key, &payload);
         }
     }

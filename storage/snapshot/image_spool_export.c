@@ -8,6 +8,7 @@
 
 #include "base/core/check.h"
 #include "base/os/files.h"
+#include "base/os/foreground.h"
 #include "storage/export/export.h"
 
 #define PLAIN_SUFFIX ".jsonl"
@@ -46,16 +47,16 @@ bool image_spool_is_compressed_export(const struct image_spool *spool)
 static enum status write_out(struct writer *writer)
 {
     struct slice bytes = buffer_slice(&writer->out);
-    enum status status = files_write(writer->fd, bytes, "an export", writer->error);
+    enum status status =
+        files_write_gently(writer->fd, writer->written, bytes, "an export", writer->error);
 
     if (status != STATUS_OK) {
         return status;
     }
     CHECK(XXH3_128bits_update(writer->hash, bytes.data, bytes.size) == XXH_OK);
-    status = files_write_back(writer->fd, writer->written, bytes.size, "an export", writer->error);
     writer->written += bytes.size;
     buffer_clear(&writer->out);
-    return status;
+    return STATUS_OK;
 }
 
 static enum status compress(struct writer *writer, struct slice bytes, ZSTD_EndDirective directive)
@@ -82,6 +83,7 @@ static enum status on_text(void *data, struct slice bytes)
     struct writer *writer = data;
     enum status status = STATUS_OK;
 
+    foreground_yield();
     if (writer->zstd == NULL) {
         buffer_append_slice(&writer->out, bytes);
     } else {

@@ -25,7 +25,6 @@
 #include "tools/client/cli_retry.h"
 #include "tools/client/cli_text.h"
 
-#define WRITE_BACK_BYTES (1u << 20)
 #define CONNECT_MS     2000
 #define FIRST_PAUSE_MS 100u
 #define MAX_PAUSE_MS   5000
@@ -116,20 +115,6 @@ static enum status begin_body(struct arrival *arrival, const struct exchange_ans
     return STATUS_OK;
 }
 
-/* A node may share the disk. Its log would wait for one large flush at the end. */
-static enum status write_to_file(const struct download *download, struct slice bytes,
-                                 struct error *error)
-{
-    uint64_t piece = download->bytes / WRITE_BACK_BYTES;
-    enum status status = files_write(download->fd, bytes, download->file, error);
-
-    if (status != STATUS_OK || (download->bytes + bytes.size) / WRITE_BACK_BYTES == piece) {
-        return status;
-    }
-    return files_write_back(download->fd, piece * WRITE_BACK_BYTES, WRITE_BACK_BYTES,
-                            download->file, error);
-}
-
 static enum status on_body(void *data, const struct exchange_answer *answer, struct slice bytes,
                            struct error *error)
 {
@@ -138,9 +123,10 @@ static enum status on_body(void *data, const struct exchange_answer *answer, str
     enum status status = arrival->has_begun ? STATUS_OK : begin_body(arrival, answer, error);
 
     if (status == STATUS_OK) {
-        status = download->take != NULL
-                     ? download->take(download->data, bytes, error)
-                     : write_to_file(download, bytes, error);
+        /* A node may share the disk. Its log would wait for one large flush at the end. */
+        status = download->take != NULL ? download->take(download->data, bytes, error)
+                                        : files_write_gently(download->fd, download->bytes, bytes,
+                                                             download->file, error);
     }
     if (status == STATUS_OK) {
         download->bytes += bytes.size;

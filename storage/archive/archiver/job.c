@@ -10,6 +10,7 @@
 #include "base/core/pace.h"
 #include "base/os/clock.h"
 #include "base/os/files.h"
+#include "base/os/foreground.h"
 #include "base/os/log.h"
 #include "base/os/thread.h"
 #include "storage/archive/backup/chain_walk.h"
@@ -77,6 +78,7 @@ static enum status on_work(void *data, uint64_t bytes, struct error *error)
 {
     struct job *job = data;
 
+    foreground_yield();
     pace_spend(&job->pace, bytes);
     while (!is_canceled(job) && !pace_allows(&job->pace, clock_ms())) {
         uint64_t ms = pace_wait_ms(&job->pace);
@@ -210,6 +212,7 @@ static enum status restore_copy(struct job *job, struct restore_facts *facts, st
         .appends = true,
         .spare_bytes = job->options.reserve_bytes + job->options.full.expected_bytes,
         .is_temporary = true,
+        .is_gentle = true,
         .or_latest = true,
         .n_threads = 1, /* Only one read-ahead thread, because each uses 16 MiB. */
         .data = job,
@@ -344,7 +347,8 @@ static enum status work(struct job *job, struct error *error)
     const struct repository_options options = {.url = job->options.url,
                                                .data = job,
                                                .is_canceled = is_canceled,
-                                               .patience_ms = job->options.patience_ms};
+                                               .patience_ms = job->options.patience_ms,
+                                               .reads_gently = true};
     enum status status = repository_open(&options, &job->repository, error);
 
     if (status != STATUS_OK) {

@@ -338,6 +338,7 @@ static enum status open_handles(struct ahead *ahead, const struct ahead_options 
         .is_canceled = options->is_canceled,
         .patience_ms = options->patience_ms,
         .on_retry = options->on_retry,
+        .reads_gently = options->reads_gently,
     };
     const struct repository_options fetched = {
         .url = options->url,
@@ -345,6 +346,7 @@ static enum status open_handles(struct ahead *ahead, const struct ahead_options 
         .is_canceled = is_closing,
         .patience_ms = options->patience_ms,
         .on_retry = on_fetch_retry,
+        .reads_gently = options->reads_gently,
     };
     enum status status = repository_open(&own, &ahead->direct, error);
 

@@ -27,6 +27,7 @@ struct ahead_options {
     void *data;
     bool (*is_canceled)(void *data); /* As in repository_options: by who reads. */
     uint64_t patience_ms;            /* As there. */
+    bool reads_gently;               /* As there. */
     /* As there, but on any thread. */
     void (*on_retry)(void *data, uint64_t failing_ms, const struct error *error);
 };

@@ -344,10 +344,7 @@ static enum status copy_blocks(const struct directory *directory,
             status = error_set(error, STATUS_CORRUPT, "the content for \"%s\" was truncated", path);
         } else if (n > 0) {
             CHECK(EVP_DigestUpdate(hash, block, (size_t)n) == 1);
-            status = files_write(fd, slice_of(block, (size_t)n), path, error);
-            if (status == STATUS_OK) {
-                status = files_write_back(fd, offset, (size_t)n, path, error);
-            }
+            status = files_write_gently(fd, offset, slice_of(block, (size_t)n), path, error);
             offset += (uint64_t)n;
         }
     }

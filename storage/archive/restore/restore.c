@@ -9,6 +9,7 @@
 #include "base/text/timestamp.h"
 #include "storage/archive/backup/repository_open.h"
 #include "storage/archive/restore/restore_private.h"
+#include "storage/kv/flush/paced_writes.h"
 
 enum status restore_open(const struct restore_options *options, struct restore **restore,
                          struct error *error)
@@ -19,6 +20,7 @@ enum status restore_open(const struct restore_options *options, struct restore *
         .is_canceled = options->is_canceled,
         .patience_ms = options->patience_ms,
         .on_retry = options->on_retry,
+        .reads_gently = options->is_gentle,
     };
     struct restore *opened = memory_new_zeroed(1, sizeof *opened);
     enum status status;
@@ -137,6 +139,14 @@ static void on_store_damage(void *data, const char *what)
     restore->facts.is_copy_damaged = true;
 }
 
+static enum replay_source source_of(const struct restore_options *options)
+{
+    if (options->is_alone) {
+        return REPLAY_ARCHIVE_ALONE;
+    }
+    return options->is_gentle ? REPLAY_ARCHIVE_GENTLE : REPLAY_ARCHIVE;
+}
+
 enum status restore_open_state(struct restore *restore, const char *directory, struct error *error)
 {
     const struct store_options options = {.directory = directory,
@@ -163,9 +173,7 @@ enum status restore_open_state(struct restore *restore, const char *directory, s
     facts->mismatches = 0;
     facts->is_stuck = false;
     attempt->last_match = (struct restore_point){facts->index, facts->revision, facts->time_ms};
-    status = replay_open(attempt->store,
-                         restore->options.is_alone ? REPLAY_ARCHIVE_ALONE : REPLAY_ARCHIVE,
-                         &attempt->replay, error);
+    status = replay_open(attempt->store, source_of(&restore->options), &attempt->replay, error);
     return status == STATUS_OK && restore->options.appends
                ? replay_append(attempt->replay, restore->options.spare_bytes, error)
                : status;
@@ -190,7 +198,11 @@ static enum status run_from(struct restore *restore, const struct restore_start 
     enum status status;
 
     restore->attempt.chain = start->chain;
+    if (options->is_gentle) {
+        paced_writes_begin_job();
+    }
     status = restore_load_start(restore, start, directory, error);
+    paced_writes_end();
     *may_retry = chain_walk_skips(status);
     if (status == STATUS_OK && options->on_loaded != NULL) {
         status = options->on_loaded(options->loaded_data, directory, error);

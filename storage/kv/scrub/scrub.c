@@ -81,6 +81,7 @@ static enum status take_record(struct store *store, MDB_val mdb_key, MDB_val val
         store_note_damage(store, "records are not in key order");
         return STATUS_CORRUPT;
     }
+    prefetch_access(&scrub->prefetch, store, slice_of_val(value));
     status = store_open_record(store, key, slice_of_val(value), &payload);
     if (status == STATUS_OK) {
         record_hash_add(scrub->sum, key, payload);

@@ -21,6 +21,8 @@
 
 /* Less than a tenth of a cloud disk's 3000 operations per second. */
 #define SCRUB_FAULTS_PER_SECOND 250u
+/* This many bytes from the disk count as one more fault, which limits a scrub to 12 MB/s. */
+#define SCRUB_READ_BYTES (48u << 10)
 
 struct scrub_progress {
     uint64_t records; /* Read since the beginning, with those of this node alone. */

@@ -9,6 +9,12 @@
 #define WORK_NS 5000000ull
 #define REST_NS 45000000ull
 
+/* This thread's disk reads so far. A prefetched page causes no fault, so bytes count too. */
+static uint64_t disk_reads(void)
+{
+    return usage_thread_major_faults() + usage_thread_read_bytes() / SCRUB_READ_BYTES;
+}
+
 void scrub_schedule_init(struct scrub_schedule *schedule, uint64_t interval_s, uint64_t now_ns,
                          unsigned random)
 {
@@ -49,7 +55,7 @@ enum status scrub_turn(struct scrub_schedule *schedule, struct store *store,
     struct scrub_progress progress;
     enum status status;
     uint64_t earliest_ns;
-    uint64_t faults;
+    uint64_t reads;
 
     if (now_ns < schedule->due_ns) {
         return STATUS_OK;
@@ -61,13 +67,13 @@ enum status scrub_turn(struct scrub_schedule *schedule, struct store *store,
     } else if (now_ns >= schedule->rest_ns + REST_NS) {
         schedule->rest_ns = now_ns + WORK_NS; /* The pause is over: start a new work period. */
     }
-    faults = usage_thread_major_faults();
+    reads = disk_reads();
     status = scrub_step(store, &progress, error);
     if (status != STATUS_OK) {
         return status;
     }
-    faults = usage_thread_major_faults() - faults;
-    earliest_ns = now_ns + faults * SECOND_NS / SCRUB_FAULTS_PER_SECOND;
+    reads = disk_reads() - reads;
+    earliest_ns = now_ns + reads * SECOND_NS / SCRUB_FAULTS_PER_SECOND;
     schedule->progress_records = progress.is_complete ? 0 : progress.records;
     now_ns = clock_ns();
     if (progress.is_complete) {
