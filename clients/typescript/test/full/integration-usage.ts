@@ -1,6 +1,6 @@
 // What a user writes with the checkpointer, the store and the session. It is checked and run as ESM and as CommonJS.
 import { Command, MessagesAnnotation, START, StateGraph } from '@langchain/langgraph'
-import { Agent, run, type Session } from '@openai/agents-core'
+import { Agent, Runner, run, type RunState, type Session } from '@openai/agents-core'
 import session from 'express-session'
 import { Holdfast, type RunningTask } from 'holdfast-client'
 import { HoldfastStore } from 'holdfast-client/express-session'
@@ -37,6 +37,14 @@ export async function handle(task: RunningTask<string>): Promise<unknown[]> {
   const result = await run(new Agent({ name: 'a' }), task.payload, { session: HoldfastSession.of(task) })
   // @ts-expect-error -- the option is user_id
   return [result.finalOutput, threads, new HoldfastSession(hf, 'chat', { userId: 'ada' })]
+}
+
+export async function answer(task: RunningTask<string>, state?: RunState<undefined, Agent>): Promise<string | undefined> {
+  const [agent, runner] = [new Agent({ name: 'a' }), new Runner()]
+  const options = { runConfig: runner.config }
+  await HoldfastSession.run(task, task.payload, (input, more) => runner.run(agent, input, more), options)
+  const result = await HoldfastSession.run(task, state ?? task.payload, (input, more) => run(agent, input, more))
+  return result.finalOutput
 }
 
 export const middleware = session({ store, secret: 'secret', resave: false, saveUninitialized: false })

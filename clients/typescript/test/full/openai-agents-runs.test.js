@@ -189,6 +189,23 @@ recentTest('a tool that finishes after a stop is not repeated by a manual retry'
   assert.deepEqual([(await ask(answer, { id: 't' })).result, counts.payments, await history()], ['Paid.', 1, TURN])
 })
 
+recentTest('an approved tool that finishes after a stop is not repeated by a manual retry', async () => {
+  let running
+  async function onPay() {
+    await hf.tasks.cancel('t')
+    await until(() => running.signal.aborted)
+    return 'paid'
+  }
+  const { agent, counts } = payer({ onPay, toolOptions: { needsApproval: true } })
+  const { hf, ask, answerOrAsk, history } = await setUp(agent)
+  await ask(answerOrAsk, { id: 'question' })
+  const fields = { id: 't', type: 'decision', payload: { task_id: 'question', approved: true } }
+  const decide = () => ask((task) => answerOrAsk((running = task)), fields)
+  assert.equal((await decide()).status, 'cancelled')
+  await hf.tasks.retry('t')
+  assert.deepEqual([(await decide()).result, counts.payments, await history()], [{ text: 'Paid.' }, 1, TURN])
+})
+
 test('a closing worker begins no further model call, even if the handler catches every error', async () => {
   const closed = gate()
   const { agent, counts } = payer({ rounds: 1e9, onPay: () => (closed.open(), 'paid') })
