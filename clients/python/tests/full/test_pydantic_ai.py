@@ -254,7 +254,9 @@ def test_a_model_that_stays_down_fails_the_task_with_its_error_after_retry_after
         times.append(time.time())
         raise ModelHTTPError(429, "mock", retry_after=0.3)
 
-    task = run(hf, handler_of(agent_of(script)), max_attempts=2)
+    hf.tasks.create("a", id="t", backoff_ms=1, max_attempts=2)
+    with working(hf, handler_of(agent_of(script)), outage_ms=0):
+        task = ended(hf)
     assert (task.status, task.error.type, len(times)) == ("failed", "ModelHTTPError", 2)
     assert times[1] - times[0] >= 0.25
 
