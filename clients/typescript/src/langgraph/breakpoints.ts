@@ -4,7 +4,7 @@ import type { CheckpointTuple } from '@langchain/langgraph-checkpoint'
 import type { RunningTask } from '../run.js'
 import { Fail } from '../task-errors.js'
 
-/** An entry of `channel_versions` that no channel has. LangGraph never marks it as seen, so `interruptBefore` applies. */
+/** A version that no channel has. LangGraph never marks it as seen, so `interruptBefore` applies again. */
 export const UNSEEN = '__holdfast_unseen'
 
 /** The keys of the runs whose handlers have seen a breakpoint. Such a handler may approve by itself. */
@@ -33,7 +33,7 @@ export class Breakpoints {
     if (metadata?.source === 'loop' && !this.#seen.has(this.key)) checkpoint.channel_versions[UNSEEN] = 1
   }
 
-  /** Nothing makes LangGraph stop again at `interruptAfter`, so the task fails if the thread is where it has stopped. */
+  /** Nothing makes LangGraph stop again at `interruptAfter`, so the task fails if the thread is still there. */
   refuseToPass(stopped_at: string | undefined, newest_id: string): void {
     if (stopped_at !== newest_id || this.#seen.has(this.key)) return
     const problem = 'a further attempt would pass the breakpoint at which the graph has stopped'

@@ -3,7 +3,7 @@ import { isLeaving, releaseAtEnd, type RunningTask } from '../run.js'
 
 /** A `RunControl`. This module does not import the package that has the class. */
 export class Drain {
-  /** The nodes that are running. A graph that a node calls inherits this control, and stopping it would repeat that node. */
+  /** The running nodes. A graph that a node calls inherits this control, and stopping it would repeat the node. */
   readonly #running = new Set<string>()
   #requested: string | undefined
 

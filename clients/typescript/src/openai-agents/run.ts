@@ -62,7 +62,8 @@ export async function runInRounds<Result>(run: AgentRun<Result>): Promise<Result
   Object.assign(callModelInputFilter, filter) // Its `preserveInputIdentity`.
   const options: AgentRunOptions = { session, signal: task.signal, callModelInputFilter }
   // The oldest versions of the SDK accept a list only with this callback.
-  if (stored.length > 0) options.sessionInputCallback = config.sessionInputCallback ?? ((old, added) => [...old, ...added])
+  if (stored.length > 0)
+    options.sessionInputCallback = config.sessionInputCallback ?? ((old, added) => [...old, ...added])
 
   async function storeEnd(items: AgentInputItem[]): Promise<void> {
     if ((task.stop_reason ?? 'cancelled') === 'cancelled') await rounds.storeEnd(items)
