@@ -103,8 +103,8 @@ class Tab {
       }
       return result
     }
-    const { sessions, tasks } = hf
-    return { sessions, tasks, transaction, newId: () => hf.newId(), report: (error) => hf.report(error) }
+    const { sessions, tasks, items } = hf
+    return { sessions, tasks, items, transaction, newId: () => hf.newId(), report: (error) => hf.report(error) }
   }
 
   get isBusy() {

@@ -100,7 +100,7 @@ describe('outages', { concurrency: 12 }, () => {
       const app = await startApp(t, file, () => DOWN, { outage_ms: 4000 })
       const { page, task } = await app.ask('hello')
       assert.deepEqual([task.status, task.error.message], ['failed', 'Overloaded'])
-      assert(Date.parse(task.attempts[1].started_at) - Date.parse(task.attempts[0].ended_at) >= 4000)
+      assert(Date.parse(task.attempts.at(-1).started_at) - Date.parse(task.attempts[0].ended_at) >= 4000)
       await until(() => page.error?.message === 'the answer failed' && page.notices.at(-1) !== true)
     })
 

@@ -4,8 +4,9 @@ import { json } from 'node:stream/consumers'
 import { describe, test } from 'node:test'
 
 import * as ai from 'ai'
-import { durable } from 'holdfast-client/ai'
+import { answerWith, durable } from 'holdfast-client/ai'
 
+import { outageOf } from '../../dist/esm/causes.js'
 import { App, callIn, decide, never } from '../lib/ai-app.js'
 import { textOf } from '../lib/ai-chat.js'
 import { modelOf, text } from '../lib/ai-model.js'
@@ -170,6 +171,22 @@ describe('an agent in another process', { concurrency: true }, () => {
       assert.deepEqual(await failuresOf(app), [type])
     })
   }
+
+  test('an outage inside a step counts as a broken stream, whose delays grow', async (t) => {
+    const error = { type: 'error', errorText: 'Connection error.' }
+    const app = await remoteApp(t, [START[0], error], [...START, error])
+    const marks = []
+    const handler = answerWith((context) => app.generate(context))
+    await app.worker.close()
+    app.worker = hf.worker(app.id, (task) =>
+      handler(task).catch((error) => {
+        marks.push(outageOf(error).isBroken)
+        throw error
+      }),
+    )
+    await (await app.open(['Hi'])).endsWith(hf, ['Hi', 'Done'])
+    assert.deepEqual(marks, [false, true])
+  })
 
   for (const [name, chunks] of Object.entries({
     'at once': [],
