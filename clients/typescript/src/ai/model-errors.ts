@@ -36,12 +36,18 @@ interface ModelError {
   responseHeaders?: Record<string, string>
 }
 
+/** The reason with which version 7 ends a response that has no final event. Version 6 uses `other`. */
+export const CUT_OFF: string = 'interrupted'
+
+/** Whether a response that has ended early can have this finish reason. */
+export const mayBeTruncation = (reason = ''): boolean => ['other', 'unknown', CUT_OFF].includes(reason)
+
 /** Whether the response has ended early, without an error. Some servers omit the reason, but end with their usage. */
 export function isTruncation({ finishReason, rawFinishReason, usage, providerMetadata }: StepEnd): boolean {
-  // Google sends a usage with every chunk.
-  const isGoogle = ['google', 'vertex'].some((name) => name in Object(providerMetadata))
-  const hasFinalUsage = Boolean(usage?.outputTokens) && !isGoogle
-  return (finishReason === 'other' || finishReason === 'unknown') && !rawFinishReason && !hasFinalUsage
+  // Google sends a usage with every chunk, and Anthropic's package keeps the last one that it has seen.
+  const early = finishReason === CUT_OFF ? ['google', 'vertex', 'anthropic'] : ['google', 'vertex']
+  const hasFinalUsage = Boolean(usage?.outputTokens) && !early.some((name) => name in Object(providerMetadata))
+  return mayBeTruncation(finishReason) && !rawFinishReason && !hasFinalUsage
 }
 
 /** It is never flagged, because the provider charges for each such response. */

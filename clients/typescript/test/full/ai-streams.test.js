@@ -58,6 +58,7 @@ for (const way of Object.keys(WAYS)) {
   for (const [name, finish] of Object.entries({
     'no finish part': undefined,
     'no reason and no usage': OTHER,
+    ...(ai.toUIMessageStream && { 'the reason interrupted': { finishReason: { unified: 'interrupted' } } }),
     "Google's usage": { ...OTHER, ...USAGE, providerMetadata: { google: {} } },
   })) {
     test(`${way}: a response with ${name} is repeated, but its tool is not`, async (t) => {
