@@ -6,9 +6,15 @@ import { itemPath } from '../builders.js'
 import type { Client } from '../client.js'
 import { HoldfastError, PreconditionFailed, unlessAbsent } from '../errors.js'
 import { safeId } from '../ids.js'
+import type { ItemRow } from '../types.js'
 
 const DAY_MS = 86_400_000
 const LONGEST_TTL_MS = 1e12
+// A renewal is skipped if it would move the expiry by less than both of these.
+const SKIPPED_SHARE = 0.01
+const LONGEST_SKIP_MS = 60_000
+// express-session computes `originalMaxAge` again for each renewal, from two readings of the clock.
+const LIFETIME_DRIFT_MS = 1000
 
 export interface HoldfastStoreOptions {
   /** What the keys of the items begin with; `web/` by default. It ends in a slash. */
@@ -24,6 +30,22 @@ interface Stored {
   id: string
   session: SessionData
 }
+
+/** What a request can change in a cookie, apart from renewing it. */
+interface CookieSettings {
+  lifetime_ms: number
+  attributes: string
+}
+
+/** A session as it was last loaded or saved. */
+interface Known {
+  sid: string
+  revision: number
+  end_ms: number
+  cookie: CookieSettings
+}
+
+type Version = Pick<ItemRow, 'revision' | 'expires_at'>
 
 type Callback<Result> = (error: unknown, result?: Result) => void
 
@@ -45,14 +67,34 @@ function sessionOf({ session }: Stored): SessionData {
   return session
 }
 
+const settingsOf = ({ cookie }: SessionData): CookieSettings => ({
+  lifetime_ms: cookie?.originalMaxAge ?? 0,
+  attributes: JSON.stringify(cookie, (name, value: unknown) =>
+    name === 'expires' || name === 'originalMaxAge' ? undefined : value,
+  ),
+})
+
+const areSame = (a: CookieSettings, b: CookieSettings): boolean =>
+  a.attributes === b.attributes && Math.abs(a.lifetime_ms - b.lifetime_ms) < LIFETIME_DRIFT_MS
+
+/** Waits for a conditional write, which another request may have overtaken. */
+async function unlessOvertaken<Result>(write: Promise<Result>): Promise<Result | undefined> {
+  try {
+    return await write
+  } catch (error) {
+    if (error instanceof PreconditionFailed) return undefined
+    throw error
+  }
+}
+
 /** Keeps each session as an item that expires with its cookie: `session({ store: new HoldfastStore(hf), ... })`. */
 export class HoldfastStore extends Store {
   readonly #hf: Client
   readonly #prefix: string
   readonly #ttl_ms: number
   readonly #userIdOf: HoldfastStoreOptions['userIdOf']
-  /** The sessions that have been in the store, with their ids. If one is missing there, it has ended. */
-  readonly #known = new WeakMap<object, string>()
+  /** The sessions that have been in the store. If one is missing there, it has ended. */
+  readonly #known = new WeakMap<object, Known>()
 
   constructor(hf: Client, options: HoldfastStoreOptions = {}) {
     is.client(hf, 'hf')
@@ -68,15 +110,14 @@ export class HoldfastStore extends Store {
     this.#run(callback, async () => {
       const item = await this.#hf.items.get<Stored>(this.#keyOf(sid))
       if (item === undefined) return null
-      this.#known.set(item.value.session, sid)
-      return sessionOf(item.value)
+      return this.#remember(sessionOf(item.value), sid, item)
     })
   }
 
   override createSession(...[request, data]: Parameters<Store['createSession']>): Session & SessionData {
     const session = super.createSession(request, data)
-    const sid = this.#known.get(data)
-    if (sid !== undefined) this.#known.set(session, sid)
+    const known = this.#known.get(data)
+    if (known) this.#known.set(session, { ...known, cookie: settingsOf(session) })
     return session
   }
 
@@ -89,27 +130,33 @@ export class HoldfastStore extends Store {
       const key = this.#keyOf(sid)
       const ttl_ms = this.#ttlOf(session)
       if (ttl_ms <= 0) return void (await this.#hf.items.delete(key))
-      const if_match = this.#known.get(session) === sid ? '*' : undefined
-      try {
-        await this.#hf.items.put(key, stored, { ttl_ms, user_id: this.#userOf(session), if_match })
-      } catch (error) {
-        if (!(error instanceof PreconditionFailed)) throw error
-      }
-      if (session instanceof Session) this.#known.set(session, sid)
+      const if_match = this.#known.get(session)?.sid === sid ? '*' : undefined
+      const cookie = settingsOf(session) // The request can change it during the write.
+      const options = { ttl_ms, user_id: this.#userOf(session), if_match }
+      const row = await unlessOvertaken(this.#hf.items.put(key, stored, options))
+      if (row && session instanceof Session) this.#remember(session, sid, row, cookie)
     })
   }
 
-  /** Changes only the cookie, so it undoes no change of another request. */
+  /**
+   * Changes only the cookie. A mere renewal is skipped if it gains little, or if another request has written meanwhile:
+   * that one has renewed the session too, and may have changed its lifetime.
+   */
   override touch(sid: string, session: SessionData, callback?: Callback<void>): void {
     this.#run(callback, async () => {
       const key = this.#keyOf(sid)
       const ttl_ms = this.#ttlOf(session)
       if (ttl_ms <= 0) return void (await this.#hf.items.delete(key))
+      const known = this.#known.get(session)
+      const isRenewal = known?.sid === sid && areSame(known.cookie, settingsOf(session))
+      const skipped_ms = Math.min(SKIPPED_SHARE * ttl_ms, LONGEST_SKIP_MS)
+      if (isRenewal && Math.abs(Date.now() + ttl_ms - known.end_ms) < skipped_ms) return
+      const headers: Record<string, string> = isRenewal ? { 'If-Match': `"${known.revision}"` } : {}
       // In a merge patch, null removes an attribute that the cookie no longer has.
       const cookie: unknown = JSON.parse(JSON.stringify(session.cookie ?? {}, (_, value: unknown) => value ?? null))
-      // Nearly every request touches its session, and each key would keep a response for a day.
-      const options = { body: { session: { cookie } }, query: { ttl_ms }, idempotency_key: null }
-      await unlessAbsent(this.#hf.request('PATCH', itemPath(key), options))
+      // A touch is safe to repeat, and each key would keep a response for a day.
+      const options = { body: { session: { cookie } }, query: { ttl_ms }, headers, idempotency_key: null }
+      await unlessOvertaken(unlessAbsent(this.#hf.request('PATCH', itemPath(key), options)))
     })
   }
 
@@ -123,8 +170,7 @@ export class HoldfastStore extends Store {
       const sessions = Object.create(null) as Record<string, SessionData>
       for await (const row of this.#hf.items.list({ prefix: this.#prefix, values: true, limit: 500 })) {
         const stored = row.value as Stored
-        this.#known.set(stored.session, stored.id)
-        sessions[stored.id] = sessionOf(stored)
+        sessions[stored.id] = this.#remember(sessionOf(stored), stored.id, row)
       }
       return sessions
     })
@@ -146,6 +192,11 @@ export class HoldfastStore extends Store {
 
   override clear(callback?: Callback<void>): void {
     this.#run(callback, async () => void (await this.#hf.items.deletePrefix(this.#prefix)))
+  }
+
+  #remember(session: SessionData, sid: string, item: Version, cookie = settingsOf(session)): SessionData {
+    this.#known.set(session, { sid, revision: item.revision, end_ms: Date.parse(item.expires_at ?? ''), cookie })
+    return session
   }
 
   #keyOf(sid: string): string {

@@ -41,6 +41,10 @@ async function start(t, { hf, options, ...settings } = {}) {
   app.get('/login/:user', (req, res) => res.send((req.session.user = req.params.user)))
   app.get('/me', (req, res) => res.send(req.session.user ?? 'nobody'))
   app.get('/count', (req, res) => res.send(String((req.session.count = (req.session.count ?? 0) + 1))))
+  app.get('/lifetime/:ms', (req, res) => {
+    req.session.cookie.maxAge = Number(req.params.ms)
+    res.send('changed')
+  })
   app.get('/logout', (req, res) => req.session.destroy(() => res.send('bye')))
   app.get('/slow', async (req, res) => {
     if ('reload' in req.query) await promisify((done) => req.session.reload(done))()
@@ -83,25 +87,66 @@ test('a session without an end is kept for a day after its last use', async (t) 
   assert.deepEqual(await call('get', value.id), { cookie, user: 'ada' })
 })
 
-test('a rolling cookie moves the expiry with a patch that has no idempotency key', async (t) => {
-  const requests = []
-  const hf = await emptyClient(cluster, recordInto(requests))
-  const { newBrowser, rows } = await start(t, { hf, rolling: true, cookie: { maxAge: HOUR_MS } })
-  const browser = newBrowser()
-  await browser('/login/ada')
-  const [first] = await rows()
-  assert.ok(first.ttl_ms <= HOUR_MS && first.ttl_ms > HOUR_MS / 2)
-  await until(() => Date.now() + HOUR_MS > Date.parse(first.expires_at) + 1000)
+for (const [lifetime, settings, skipped_ms] of [
+  ['an hour', { cookie: { maxAge: HOUR_MS } }, 36_000],
+  ['a week', { cookie: { maxAge: 168 * HOUR_MS } }, 60_000],
+  ['an hour without an end', { options: { ttl_ms: HOUR_MS } }, 36_000],
+]) {
+  test(`a session of ${lifetime} is renewed after ${skipped_ms} ms, without an idempotency key`, async (t) => {
+    const requests = []
+    const hf = await emptyClient(cluster, recordInto(requests))
+    const { newBrowser, rows } = await start(t, { hf, rolling: true, ...settings })
+    const browser = newBrowser()
+    await browser('/login/ada')
+    const [first] = await rows()
+    const clock = t.mock.method(Date, 'now')
+    const methodsAfter = async (elapsed_ms) => {
+      clock.mock.mockImplementation(() => Date.parse(first.expires_at) - first.ttl_ms + elapsed_ms)
+      requests.length = 0
+      assert.equal(await browser('/me'), 'ada')
+      return requests.map(({ method }) => method)
+    }
 
-  requests.length = 0
-  assert.equal(await browser('/me'), 'ada')
-  assert.match(browser.setCookie, /Expires=/)
-  assert.deepEqual([...new Set(requests.map(({ method }) => method))], ['GET', 'PATCH'])
-  assert.ok(requests.every(({ headers }) => !('idempotency-key' in headers)))
-  const [second] = await rows()
-  assert.ok(second.expires_at > first.expires_at)
-  assert.ok(second.value.session.cookie.expires > first.value.session.cookie.expires)
-  assert.equal(second.user_id, 'ada')
+    for (const elapsed_ms of [0, skipped_ms / 2, skipped_ms - 1000])
+      assert.deepEqual(await methodsAfter(elapsed_ms), ['GET'])
+    assert.deepEqual(await methodsAfter(skipped_ms + 1000), ['GET', 'PATCH'])
+    assert.ok(requests.every(({ headers }) => !('idempotency-key' in headers)))
+    const [second] = await rows()
+    assert.ok(second.revision > first.revision && second.expires_at >= first.expires_at)
+    assert.ok(Math.abs(second.ttl_ms - first.ttl_ms) < 1000)
+    assert.equal(second.user_id, 'ada')
+    if (settings.cookie) assert.ok(second.value.session.cookie.expires > first.value.session.cookie.expires)
+  })
+}
+
+for (const lifetime_ms of [720 * HOUR_MS, HOUR_MS / 2]) {
+  for (const query of ['', 'save']) {
+    test(`a slow request (${query || 'no change'}) keeps a new lifetime of ${lifetime_ms} ms`, async (t) => {
+      const { newBrowser, rows, slow } = await start(t, { rolling: true, cookie: { maxAge: HOUR_MS } })
+      const browser = newBrowser()
+      await browser('/login/ada')
+      const request = browser(`/slow?${query}`)
+      await slow.arrived
+      await browser(`/lifetime/${lifetime_ms}`)
+      const [changed] = await rows()
+      assert.ok(changed.ttl_ms <= lifetime_ms && changed.ttl_ms > 0.9 * lifetime_ms)
+      // The request is now late enough to renew the session. The clock ticks between any two readings.
+      let now = Date.now() + 120_000
+      t.mock.method(Date, 'now', () => now++)
+      slow.goesOn.open()
+      assert.equal(await request, 'done')
+      assert.deepEqual(await rows(), [changed])
+    })
+  }
+}
+
+test("a change to a cookie's attribute is stored at once", async (t) => {
+  const { store, call } = await start(t)
+  await call('set', 's', { cookie: new session.Cookie({ maxAge: HOUR_MS }) })
+  const loaded = store.createSession({ sessionID: 's' }, await call('get', 's'))
+  loaded.cookie.sameSite = 'strict'
+  await call('touch', 's', loaded)
+  assert.equal((await call('get', 's')).cookie.sameSite, 'strict')
 })
 
 test('a session expires with its cookie, or after ttl_ms', async (t) => {
@@ -134,6 +179,8 @@ for (const query of ['', 'change', 'change&reload', 'change&save']) {
     const request = browser(`/slow?${query}`)
     await slow.arrived
     await browser('/logout')
+    const late = Date.now() + 120_000 // Late enough to renew the session.
+    t.mock.method(Date, 'now', () => late)
     slow.goesOn.open()
     assert.equal(await request, 'done')
     assert.deepEqual(await rows(), [])
@@ -157,6 +204,8 @@ test('a slow request without a change keeps the change of another', async (t) =>
   const request = browser('/slow')
   await slow.arrived
   await browser('/count')
+  const late = Date.now() + 120_000
+  t.mock.method(Date, 'now', () => late)
   slow.goesOn.open()
   await request
   assert.equal(await browser('/count'), '3')
