@@ -48,6 +48,27 @@ async def test_beyond_four_in_flight_up_to_32_reads_share_a_request(fake):
     assert [*map(data_of, reads)] == sessions
 
 
+async def test_a_batch_is_linearizable_if_one_of_its_reads_is(fake):
+    reads, start = await begin(fake, 0, consistency="stale")
+    reads += [start("s", {"consistency": each}) for each in (None, "linearizable", None)]
+    batch = await fake.take(BATCH)
+    assert (batch.line, len(batch.body["ops"])) == ("POST transactions", 3)
+    reads += [start("s") for _ in range(2)]
+    assert (await fake.take(BATCH)).line == "POST transactions?consistency=stale"
+
+
+async def test_further_pages_have_500_rows_unless_the_caller_chooses(fake):
+    events = fake.client().as_async().sessions.events
+    for limit, first, second in (None, "", "limit=500"), (7, r"\?limit=7", "limit=7"):
+        reading = asyncio.create_task(events("s", limit=limit).to_list())
+        await fake.answer(f"events{first}$", ok({"items": [], "next_cursor": "c"}))
+        await fake.answer(rf"events\?{second}&cursor=c$", ok(page("s")))
+        assert len(await reading) == 1
+    reading = asyncio.create_task(events("s").page("c"))
+    await fake.answer(r"events\?cursor=c$", ok(page("s")))
+    assert len((await reading).items) == 1
+
+
 async def test_a_read_that_begins_after_a_request_was_sent_does_not_get_its_result(fake):
     _, start = await begin(fake, 2)
     batch = await fake.take(BATCH)

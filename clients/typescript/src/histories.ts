@@ -13,6 +13,8 @@ const BATCH_READS = 64
 
 interface Batch {
   reads: Operation[]
+  /** Linearizable if any read asks for that. Otherwise the client's default applies. */
+  options: Pick<SendOptions, 'consistency'>
   /** Empty if the reads must be sent alone. */
   results: Promise<unknown[]>
 }
@@ -40,7 +42,8 @@ export class Histories {
   async #read<Body>(scope: Scope, operation: Operation, options: SendOptions): Promise<Body> {
     try {
       if (this.#in_flight++ >= MOST_UNSHARED && this.#mayShare(options)) {
-        const result = Object(await within(this.#join(operation), Infinity, options.signal)) as Record<string, unknown>
+        const shared = this.#join(operation, options)
+        const result = Object(await within(shared, Infinity, options.signal)) as Record<string, unknown>
         if (result.status === 200) return result.body as Body
       }
       // This also finds the error of a read that has failed in a transaction, or was aborted.
@@ -53,24 +56,29 @@ export class Histories {
   /** A token function or a hook may depend on the caller. */
   #mayShare({ deadline_ms, consistency, min_revision, background }: SendOptions): boolean {
     const { hasTokenFunction, aroundRequest } = this.#cluster
-    const hasOptions = [deadline_ms, consistency, min_revision, background].some((option) => option !== undefined)
+    const hasOptions =
+      [deadline_ms, min_revision, background].some((option) => option !== undefined) ||
+      (consistency ?? 'linearizable') !== 'linearizable'
     return !hasOptions && !hasTokenFunction && aroundRequest === undefined && now() >= this.#unbatched_until
   }
 
-  async #join(operation: Operation): Promise<unknown> {
+  async #join(operation: Operation, { consistency }: SendOptions): Promise<unknown> {
     if (this.#open === undefined || this.#open.reads.length === BATCH_READS) {
       const reads: Operation[] = []
-      this.#open = { reads, results: this.#cluster.nextTurn().then(() => this.#send(reads)) }
+      const options = {}
+      this.#open = { reads, options, results: this.#cluster.nextTurn().then(() => this.#send(reads, options)) }
     }
+    this.#open.options.consistency ??= consistency
     const index = this.#open.reads.push(operation) - 1
     return (await this.#open.results)[index]
   }
 
-  async #send(reads: Operation[]): Promise<unknown[]> {
+  async #send(reads: Operation[], options: SendOptions): Promise<unknown[]> {
     if (this.#open?.reads === reads) this.#open = undefined
     if (reads.length === 1) return []
     try {
-      const { results } = await bodyOf<{ results?: unknown }>({ cluster: this.#cluster }, transactionOf(reads))
+      const scope = { cluster: this.#cluster }
+      const { results } = await bodyOf<{ results?: unknown }>(scope, transactionOf(reads), options)
       if (Array.isArray(results) && results.length === reads.length) return results as unknown[]
     } catch (error) {
       if (isUnserved(error)) throw error

@@ -10,7 +10,9 @@ export interface ListOptions extends ReadOptions {
   limit?: number
 }
 
-export const LIST: is.Shape = { ...is.READ, order: is.oneOf('asc', 'desc'), limit: is.integer(1, 500) }
+const MOST_ROWS = 500
+
+export const LIST: is.Shape = { ...is.READ, order: is.oneOf('asc', 'desc'), limit: is.integer(1, MOST_ROWS) }
 
 export interface Page<Row> {
   items: Row[]
@@ -20,7 +22,7 @@ export interface Page<Row> {
 
 /** All rows that match, read page by page while they are used. */
 export class List<Row, Extra = unknown> implements AsyncIterable<Row> {
-  readonly #page: (cursor: string | undefined) => Promise<Page<Row> & Extra>
+  readonly #page: (cursor: string | undefined, limit?: number) => Promise<Page<Row> & Extra>
 
   constructor(
     scope: Scope,
@@ -31,8 +33,8 @@ export class List<Row, Extra = unknown> implements AsyncIterable<Row> {
     send: <Body>(scope: Scope, operation: Operation, options: SendOptions) => Promise<Body> = bodyOf,
   ) {
     const { signal, deadline_ms, consistency, min_revision, background, ...query } = options
-    this.#page = async (cursor) => {
-      const operation = read(path, { ...(query as Query), cursor })
+    this.#page = async (cursor, limit) => {
+      const operation = read(path, { ...(query as Query), limit: query.limit ?? limit, cursor })
       const page = await send<Page<object> & Extra>(scope, operation, {
         signal,
         deadline_ms,
@@ -53,7 +55,8 @@ export class List<Row, Extra = unknown> implements AsyncIterable<Row> {
   async *[Symbol.asyncIterator](): AsyncGenerator<Row, void> {
     let cursor: string | undefined
     do {
-      const page = await this.#page(cursor)
+      // Many loops end within the first page. One that goes on is likely to read the whole list.
+      const page = await this.#page(cursor, cursor === undefined ? undefined : MOST_ROWS)
       yield* page.items
       cursor = page.next_cursor ?? undefined
     } while (cursor !== undefined)

@@ -33,6 +33,15 @@ test('beyond four in flight, up to 64 reads share a request, and each gets its o
   )
 })
 
+test('a batch is linearizable if one of its reads is', async (t) => {
+  const { fake, start } = await begin(t, 0, { consistency: 'stale' })
+  for (const consistency of [undefined, 'linearizable', undefined]) start('s', { consistency })
+  const batch = await fake.take(BATCH)
+  assert.deepEqual([batch.line, batch.body.ops.length], ['POST transactions', 3])
+  for (let i = 0; i < 2; i++) start('s')
+  assert.equal((await fake.take(BATCH)).line, 'POST transactions?consistency=stale')
+})
+
 test('a read that begins after a request was sent does not get its result', async (t) => {
   const { fake, start } = await begin(t, 2)
   const batch = await fake.take(BATCH)
@@ -88,7 +97,7 @@ for (const [cause, options] of Object.entries({
   'a token function': { token: () => 'token', allow_plain_http: true },
   'a hook': { aroundRequest: (request, send) => send() },
   'a deadline of its own': { read: { deadline_ms: 5 } },
-  'a consistency of its own': { read: { consistency: 'stale' } },
+  'a weaker consistency': { read: { consistency: 'stale' } },
   'a least revision': { read: { min_revision: 7 } },
 })) {
   test(`a read with ${cause} is not shared`, async (t) => {
@@ -97,3 +106,16 @@ for (const [cause, options] of Object.entries({
     await fake.expectNo(BATCH)
   })
 }
+
+test('a loop reads further pages with 500 rows, unless it has a limit, and page() keeps the default', async (t) => {
+  const fake = new Fake(t)
+  const reply = (next_cursor) => ({ status: 200, json: { items: [], next_cursor } })
+  watch(fake.hf.sessions.events('s').toArray())
+  await fake.answer(/events$/, reply('c'))
+  await fake.answer(/events\?limit=500&cursor=c$/, reply(null))
+  watch(fake.hf.sessions.events('s', { limit: 7 }).toArray())
+  await fake.answer(/events\?limit=7$/, reply('c'))
+  await fake.answer(/events\?limit=7&cursor=c$/, reply(null))
+  watch(fake.hf.sessions.events('s').page('c'))
+  await fake.answer(/events\?cursor=c$/, reply(null))
+})

@@ -14,7 +14,9 @@ Rule = Callable[[Any, str], None]
 Shape = Mapping[str, Rule]
 
 DEEPEST_JSON = 64
+MOST_ROWS = 500
 BYTES = (bytes, bytearray, memoryview)
+_ALWAYS_JSON = frozenset([str, int, bool, type(None)])
 
 
 def rule(is_valid: Callable[[Any], object], expected: str) -> Rule:
@@ -89,18 +91,23 @@ def fields(shape: Shape, required: Collection[str] = ()) -> Rule:
 
 def _find_loss(value: Any, depth: int) -> tuple[str, str] | None:
     """Finds the first part of `value` that is not valid JSON. Returns (path, problem), or None."""
-    if value is None or isinstance(value, str | int):
-        return None
-    if isinstance(value, float):
-        return None if math.isfinite(value) else ("", f"is {value}")
-    if not isinstance(value, Mapping | list | tuple):
-        return "", f"is of the type {type(value).__name__}"
+    # This runs for each part of each value that is written, so the usual exact types come first.
+    is_object = type(value) is dict
+    if not is_object and not isinstance(value, (list, tuple)):
+        if value is None or isinstance(value, (str, int)):
+            return None
+        if isinstance(value, float):
+            return None if math.isfinite(value) else ("", f"is {value}")
+        if not (is_object := isinstance(value, Mapping)):
+            return "", f"is of the type {type(value).__name__}"
     if depth > DEEPEST_JSON:
         return "", "is circular or nested too deeply"
-    is_object = isinstance(value, Mapping)
-    for member, inner in value.items() if isinstance(value, Mapping) else enumerate(value):
+    for member, inner in value.items() if is_object else enumerate(value):
         if is_object and not isinstance(member, str):
             return "", f"has a key of the type {type(member).__name__}"
+        kind = type(inner)
+        if kind in _ALWAYS_JSON or (kind is float and math.isfinite(inner)):
+            continue
         if loss := _find_loss(inner, depth + 1):
             step = f".{member}" if is_object else f"[{member}]"
             return "" if depth > 8 else step + loss[0], loss[1]
@@ -176,7 +183,7 @@ WRITE: Shape = {
     **CALL,
     "idempotency_key": matching(r"[!-~]{1,128}", "1 to 128 visible ASCII characters"),
 }
-LIST: Shape = {**READ, "order": one_of("asc", "desc"), "limit": integer(1, 500)}
+LIST: Shape = {**READ, "order": one_of("asc", "desc"), "limit": integer(1, MOST_ROWS)}
 CONDITIONS: Shape = {
     "if_match": rule(
         lambda value: (

@@ -23,9 +23,13 @@ from ._time import BATCHING_PAUSE_MS, now
 
 MOST_UNSHARED = 4
 BATCH_READS = 32
+_SHARED_OPTION = "consistency", "linearizable"  # It satisfies the batch's other reads too.
 
-# Maps each read's future to its operation. A future yields None if the read must be sent by itself.
-Batch = dict[asyncio.Future[Any], Operation]
+
+class Batch(dict[asyncio.Future[Any], Operation]):
+    """Maps each read's future to its operation. A future yields None if it must be sent alone."""
+
+    consistency: str | None = None  # Linearizable if any read asks for that, or else the default.
 
 
 class Histories:
@@ -51,7 +55,7 @@ class AsyncHistories:
         self._in_flight += 1
         try:
             if self._in_flight > MOST_UNSHARED and self._may_share(scope.cluster, options):
-                match await self._join(scope.cluster, operation):
+                match await self._join(scope.cluster, operation, options):
                     case {"status": 200, "body": body}:
                         return body
             # A read that failed in a batch is also resent here, to get its own error.
@@ -66,16 +70,22 @@ class AsyncHistories:
         """
         if cluster.has_token_function or cluster.around_request is not None:
             return False
-        has_options = any(given(options, name) is not None for name in check.READ)
+        has_options = any(
+            given(options, name) is not None and (name, options[name]) != _SHARED_OPTION
+            for name in check.READ
+        )
         return not has_options and now() >= self._batches_from
 
-    def _join(self, cluster: Cluster, operation: Operation) -> asyncio.Future[Any]:
+    def _join(
+        self, cluster: Cluster, operation: Operation, options: Options
+    ) -> asyncio.Future[Any]:
         if self._open is None or len(self._open) == BATCH_READS:
-            self._open = {}
+            self._open = Batch()
             sending = spawn(self._send(cluster, self._open))
             sending.add_done_callback(partial(self._end, self._open))
         result = asyncio.get_running_loop().create_future()
         self._open[result] = operation
+        self._open.consistency = given(options, "consistency", self._open.consistency)
         return result
 
     async def _send(self, cluster: Cluster, batch: Batch) -> None:
@@ -87,8 +97,9 @@ class AsyncHistories:
             self._open = None
         if len(batch) == 1:
             return
+        options = {"consistency": batch.consistency}
         try:
-            body = (await acall(Scope(cluster), transaction_of([*batch.values()]), {})).body
+            body = (await acall(Scope(cluster), transaction_of([*batch.values()]), options)).body
         except Unavailable:
             raise
         except HoldfastError:  # Each read is then resent by itself, and gets its own result.

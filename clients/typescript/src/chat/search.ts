@@ -3,13 +3,14 @@ import * as is from '../arguments.js'
 import type { Client } from '../client.js'
 import { InvalidArgument } from '../errors.js'
 import type { Page } from '../list.js'
+import type { SessionRow } from '../types.js'
 import { Refusal } from './requests.js'
 import { summaryOf, type ChatSummary } from './titles.js'
 
 const LONGEST_QUERY = 256
 const MOST_TERMS = 8
 const CHATS_PER_REQUEST = 50
-const READERS = 4
+const BYTES_AT_ONCE = 4 * 1024 * 1024
 const CONTEXT_CHARACTERS = 60
 
 export interface ChatHit extends ChatSummary {
@@ -94,6 +95,21 @@ function hitIn(
   return found && { ...chat, message_id: found.id, snippet: snippetOf(textOf(found.content), terms[0]) }
 }
 
+/** Splits the sessions into groups of at most `BYTES_AT_ONCE`. A larger session is alone in its group. */
+function groupsOf(sessions: SessionRow[]): SessionRow[][] {
+  const groups: SessionRow[][] = []
+  let bytes = Infinity
+  for (const session of sessions) {
+    if (bytes + session.event_bytes > BYTES_AT_ONCE) {
+      groups.push([])
+      bytes = 0
+    }
+    groups.at(-1)?.push(session)
+    bytes += session.event_bytes
+  }
+  return groups
+}
+
 /** The hits in one page of the user's chats. */
 export async function searchChats(
   hf: Client,
@@ -111,18 +127,15 @@ export async function searchChats(
     consistency: 'linearizable',
   })
   const { items, next_cursor } = await sessions.page(cursor ?? undefined)
-  const hits: (ChatHit | undefined)[] = []
-  // The readers share this generator. If one fails, its loop closes it, which stops the others.
-  const queue = (function* () {
-    yield* items.entries()
-  })()
-  const readAll = async (): Promise<void> => {
-    for (const [i, session] of queue) {
-      if (signal.aborted) throw new Refusal(408, 'the request was aborted')
-      const chat = summaryOf(session)
-      hits[i] = chat && hitIn(chat, await read(session.id), termsOf(query))
-    }
+  const terms = termsOf(query)
+  const hitOf = async (session: SessionRow): Promise<ChatHit | undefined> => {
+    const chat = summaryOf(session)
+    return chat && hitIn(chat, await read(session.id), terms)
   }
-  await Promise.all(Array.from({ length: READERS }, readAll))
+  const hits: (ChatHit | undefined)[] = []
+  for (const group of groupsOf(items)) {
+    if (signal.aborted) throw new Refusal(408, 'the request was aborted')
+    hits.push(...(await Promise.all(group.map(hitOf)))) // Concurrent reads share requests.
+  }
   return { items: hits.filter((hit) => hit !== undefined), next_cursor }
 }

@@ -7,7 +7,7 @@ import { aguiHandler } from 'holdfast-client/ag-ui'
 import { HoldfastChats, chatHandler } from 'holdfast-client/ai'
 
 import { Cluster } from '../lib/cluster.js'
-import { emptyClient } from '../lib/integrations.js'
+import { emptyClient, recordInto } from '../lib/integrations.js'
 
 const cluster = await Cluster.start({ size: 1 })
 const OWNERS = { agent_id: 'agent', user_id: 'ann' }
@@ -121,28 +121,56 @@ test('a query has 1 to 8 words, and at most 256 units', async () => {
     assert.throws(() => chats.search(query), { name: 'InvalidArgument' })
 })
 
-test('a search is lazy, reads four chats at a time, and stops when it is aborted', async () => {
-  const reads = { running: 0, most: 0, total: 0 }
-  const aroundRequest = async ({ path }, send) => {
-    if (!path.endsWith('/events')) return send()
-    reads.most = Math.max(reads.most, ++reads.running)
-    reads.total++
-    reads.onRead?.()
-    return send().finally(() => reads.running--)
+test('a search is lazy, and has the order of the list', async () => {
+  const reads = { total: 0 }
+  const aroundRequest = ({ method, path }, send) => {
+    if (method === 'GET' && path.endsWith('/events')) reads.total++
+    return send()
   }
   const app = await open(chatHandler, { aroundRequest })
   for (let i = 0; i <= 50; i++) await app.store(`c${i}`, [text('1', 'user', 'tea')])
   const hits = app.chats.search('tea')
   assert.equal(app.n_requests, 0)
   await hits.next()
-  assert.deepEqual([app.n_requests, reads.most], [1, 4])
+  assert.deepEqual([app.n_requests, reads.total], [1, 50])
   assert.deepEqual(
     (await app.find('tea')).map(({ id }) => id),
     (await app.chats.list({ limit: 51 })).items.map(({ id }) => id),
   )
+})
+
+for (const handlerOf of [chatHandler, aguiHandler]) {
+  test(`${handlerOf.name} reads short chats in shared requests`, async () => {
+    const requests = []
+    const app = await open(handlerOf, recordInto(requests))
+    const message = (word) => event({ id: '1', role: 'user', content: word, parts: [{ type: 'text', text: word }] })
+    await Promise.all(Array.from({ length: 100 }, (_, i) => app.store(`c${i}`, [message(i % 50 === 7 ? 'tea' : 'no')])))
+    requests.length = 0
+    assert.deepEqual((await app.places('tea')).sort(), ['c57/1', 'c7/1'])
+    assert.ok(requests.length <= 20, `${requests.length} requests`)
+  })
+}
+
+test('a search reads 4 MiB at once, or one larger chat, and stops when it is aborted', async () => {
+  const reads = { running: new Set(), together: new Set() }
+  const aroundRequest = async ({ method, path }, send) => {
+    const id = method === 'GET' && /(\w+)\/events$/.exec(path)?.[1]
+    if (!id) return send()
+    reads.together.add([...reads.running.add(id)].sort().join(''))
+    reads.onRead?.()
+    return send().finally(() => reads.running.delete(id))
+  }
+  const app = await open(chatHandler, { aroundRequest })
+  const large = { type: 'note', data: 'x'.repeat(900_000) }
+  for (const [id, count] of Object.entries({ d: 1, c: 2, b: 2, a: 5 })) {
+    for (let i = 0; i < count; i++) await app.store(id, [large])
+  }
+  await app.find('tea')
+  reads.together.delete('c') // It may outlast b.
+  assert.deepEqual([...reads.together], ['a', 'b', 'bc', 'd'])
 
   const closer = new AbortController()
-  Object.assign(reads, { total: 0, onRead: () => closer.abort(new Error('enough')) })
+  Object.assign(reads, { together: new Set(), onRead: () => closer.abort(new Error('enough')) })
   await assert.rejects(app.chats.search('tea', { signal: closer.signal }).next(), /enough/)
-  assert.ok(reads.total <= 4)
+  assert.deepEqual([...reads.together], ['a'])
 })

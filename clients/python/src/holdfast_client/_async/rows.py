@@ -4,7 +4,7 @@ from typing import Generic
 from .. import _checks as check
 from .._cluster import Scope
 from .._histories import AsyncHistories
-from .._operation import Options, read
+from .._operation import Options, given, read
 from .._rows import Event, Page, Row, load
 from .call import call
 
@@ -31,7 +31,11 @@ class AsyncRows(Generic[Row]):
     async def page(self, cursor: str | None = None) -> Page[Row]:
         """Returns the first page, or the next one if given a page's `next_cursor`."""
         check.keywords({"cursor": cursor}, {"cursor": check.text})
+        return await self._page(cursor)
+
+    async def _page(self, cursor: str | None, default_limit: int | None = None) -> Page[Row]:
         query = {name: value for name, value in self._options.items() if name not in check.READ}
+        query["limit"] = given(query, "limit", default_limit)
         operation = read(self._path, **query, cursor=cursor)
         if self._kind is Event:
             body = await AsyncHistories.read(self._scope, operation, self._options)
@@ -43,13 +47,14 @@ class AsyncRows(Generic[Row]):
         return Page(rows, body["next_cursor"], body.get("last_seq"))
 
     async def __aiter__(self) -> AsyncIterator[Row]:
-        cursor = None
+        page = await self.page()
         while True:
-            page = await self.page(cursor)
             for row in page.items:
                 yield row
-            if (cursor := page.next_cursor) is None:
+            if page.next_cursor is None:
                 return
+            # Many loops end within the first page. One that goes on is likely to read all rows.
+            page = await self._page(page.next_cursor, check.MOST_ROWS)
 
     async def to_list(self, most: int | None = None) -> list[Row]:
         """Returns all rows, or only the first `most` rows."""
@@ -57,6 +62,6 @@ class AsyncRows(Generic[Row]):
         page = await self.page()
         rows = page.items
         while page.next_cursor is not None and (most is None or len(rows) < most):
-            page = await self.page(page.next_cursor)
+            page = await self._page(page.next_cursor, check.MOST_ROWS)
             rows += page.items
         return rows[:most]

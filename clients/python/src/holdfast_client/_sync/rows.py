@@ -5,7 +5,7 @@ from typing import Generic
 from .. import _checks as check
 from .._cluster import Scope
 from .._histories import Histories
-from .._operation import Options, read
+from .._operation import Options, given, read
 from .._rows import Event, Page, Row, load
 from .call import call
 
@@ -32,7 +32,11 @@ class Rows(Generic[Row]):
     def page(self, cursor: str | None = None) -> Page[Row]:
         """Returns the first page, or the next one if given a page's `next_cursor`."""
         check.keywords({"cursor": cursor}, {"cursor": check.text})
+        return self._page(cursor)
+
+    def _page(self, cursor: str | None, default_limit: int | None = None) -> Page[Row]:
         query = {name: value for name, value in self._options.items() if name not in check.READ}
+        query["limit"] = given(query, "limit", default_limit)
         operation = read(self._path, **query, cursor=cursor)
         if self._kind is Event:
             body = Histories.read(self._scope, operation, self._options)
@@ -44,13 +48,14 @@ class Rows(Generic[Row]):
         return Page(rows, body["next_cursor"], body.get("last_seq"))
 
     def __iter__(self) -> Iterator[Row]:
-        cursor = None
+        page = self.page()
         while True:
-            page = self.page(cursor)
             for row in page.items:
                 yield row
-            if (cursor := page.next_cursor) is None:
+            if page.next_cursor is None:
                 return
+            # Many loops end within the first page. One that goes on is likely to read all rows.
+            page = self._page(page.next_cursor, check.MOST_ROWS)
 
     def to_list(self, most: int | None = None) -> list[Row]:
         """Returns all rows, or only the first `most` rows."""
@@ -58,6 +63,6 @@ class Rows(Generic[Row]):
         page = self.page()
         rows = page.items
         while page.next_cursor is not None and (most is None or len(rows) < most):
-            page = self.page(page.next_cursor)
+            page = self._page(page.next_cursor, check.MOST_ROWS)
             rows += page.items
         return rows[:most]
