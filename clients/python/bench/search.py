@@ -8,13 +8,11 @@ usage: search.py ENDPOINTS NODE_PIDS POSTGRES_URL POSTGRES_PID ROUNDS MEMORIES
 import sys
 import time
 from collections import defaultdict
-from collections.abc import Sequence
-from contextlib import suppress
-from pathlib import Path
 from statistics import median
 from typing import Any
 
 import numpy as np
+from figures import cpu_ms, median_and_range
 from langgraph.store.base import BaseStore, PutOp
 from langgraph.store.postgres import PostgresStore
 
@@ -28,30 +26,11 @@ KINDS = 10  # A filtered search selects one of these kinds.
 BATCH = 200
 
 
-def median_and_range(values: list[float], digits: int) -> str:
-    middle, least, most = (f"{pick(values):.{digits}f}" for pick in (median, min, max))
-    return middle if least == most else f"{middle} ({least} to {most})"
-
-
 def make_vectors(count: int) -> Any:
     chance = np.random.default_rng(1)
     vectors = chance.normal(size=(count, TOPICS)) @ chance.normal(size=(TOPICS, DIMENSIONS))
     vectors += 3 * chance.normal(size=vectors.shape)
     return (vectors / np.linalg.norm(vectors, axis=1, keepdims=True)).astype(np.float32)
-
-
-def cpu_ms(pids: Sequence[int]) -> float:
-    """The CPU time of these processes and their children, including those that have exited."""
-    total = 0.0
-    for pid in pids:
-        # Ignore a process that exits meanwhile: its parent's counters then include its CPU time.
-        with suppress(FileNotFoundError, ProcessLookupError):
-            stat = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-            total += 10 * (int(stat[13]) + int(stat[14]))
-            for task in Path(f"/proc/{pid}/task").iterdir():
-                total += int((task / "schedstat").read_text().split()[0]) / 1e6
-                total += cpu_ms([*map(int, (task / "children").read_text().split())])
-    return total
 
 
 def fill(store: BaseStore, users: dict[str, range]) -> None:

@@ -19,7 +19,8 @@ from pathlib import Path
 from statistics import median
 from threading import Event
 
-from search import cpu_ms, make_vectors, median_and_range
+from figures import cpu_ms, median_and_range
+from search import make_vectors
 
 from holdfast_client import Holdfast, encode_vector
 

@@ -23,6 +23,7 @@ PARTS = {
     "workers": f"{COMPARE} workers --rounds 5",
     "steps": f"{COMPARE} steps --rounds 5 --tasks 1000",
     "search": f"{COMPARE} search --parts stores",
+    "integrations": f"{COMPARE} integrations",
     "turns": f"{COMPARE} turns --rounds 5",
     "large": f"{COMPARE} large --parts backup,restore,join,reads,turns,kill",
     "variants": f"{COMPARE} large --parts variants",

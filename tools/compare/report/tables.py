@@ -96,10 +96,13 @@ def overview(*outputs: Output) -> Rows:
     yield "chat turns (question and answer) per second", ours, f"PostgreSQL: {theirs}"
     ours, theirs = (steps.cell(system, "64 tasks") for system in ("Holdfast", "Restate"))
     yield "durable steps per second", ours, f"Restate: {theirs}"
-    ours, theirs = (
-        workers.cell(row, "tasks per second") for row in ("Holdfast", "the same, with batching")
+    rows = "the same, with a prefetch of 192", "the same, with batching"
+    ours, theirs = (workers.cell(row, "tasks per second") for row in rows)
+    yield (
+        "tasks per second, with a prefetch of 192",
+        ours,
+        f"Graphile Worker with batching: {theirs}",
     )
-    yield "tasks per second", ours, f"Graphile Worker with batching: {theirs}"
     ours, theirs = _first_tokens(steady)
     yield "time to the first token, with 1000 answers streaming", ours, f"Redis: {theirs}"
     ours, theirs = (
@@ -208,6 +211,41 @@ def steps(output: Output) -> Rows:
     yield "steps per second", *columns
     for row in "Holdfast", "DBOS", "Restate":
         yield output.text(row, "steps per second"), *(output.cell(row, x) for x in columns)
+
+
+@from_parts("integrations")
+def integrations(output: Output) -> Rows:
+    def cell(call: str, language: str, scale: int) -> str:
+        row = f"{call} | {language} | {scale} |"
+        ours, theirs = (output.numbers(row, f"{x}: CPU, ms")[0] for x in ("Holdfast", "rival"))
+        return " / ".join(
+            figure([ms], 2 if ms < 1 else 1 if ms < 10 else 0) for ms in (ours, theirs)
+        )
+
+    both = "TypeScript", "Python"
+    yield (
+        "CPU time per call in ms, Holdfast / rival",
+        "usual size",
+        "rival",
+        *(title for language in both for title in (language, "at 100 times the size")),
+    )
+    for title, call, unit, languages in (
+        ("LangGraph: a turn", "saver: run", "messages", both),
+        ("reading the state", "saver: read", "messages", both),
+        ("storing a memory", "store: put", "memories", both),
+        ("listing the ten newest", "store: search", "memories", both),
+        ("express-session: a page view", "express: view", "bytes", both[:1]),
+        ("Agents SDK: adding an item", "agents: add", "items", both),
+        ("reading all items", "agents: read all", "items", both),
+        ("AI SDK: sending a message", "ai: send", "messages", both[:1]),
+        ("loading a chat", "ai: load the chat", "messages", both[:1]),
+        ("searching all chats", "ai: search", "chats", both[:1]),
+        ("storing a JSON value", "json: put", "objects", both),
+    ):
+        name = output.find(rf"\| ({call}[^|]*) \|")
+        size, rival = (output.text(f"{name} | TypeScript | 1 |", x) for x in ("size", "rival"))
+        cells = (cell(name, x, scale) if x in languages else "" for x in both for scale in (1, 100))
+        yield title, f"{size} {unit}", rival, *cells
 
 
 @from_parts("load")
