@@ -88,7 +88,7 @@ for (const tool of ['look', 'pay']) {
     const { id, status, error } = await app.task(tool === 'pay' ? 2 : 1)
     assert.equal(status, 'cancelled')
     assert.notEqual(error?.type, 'effects-kept')
-    app.say = () => text('ne')
+    app.say = () => text('Done')
     await hf.tasks.retry(id)
     await (await app.open()).endsWith(hf, [tool, 'Done'])
     assert.deepEqual([app.executions, (await hf.items.get(`${app.id}/paid`)).value], [1, 1])
