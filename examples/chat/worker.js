@@ -58,5 +58,5 @@ async function digest({ session_id, user_id, effects }) {
 
 const handlers = { answer, remember, digest }
 const worker = hf.worker('assistant', (task) => handlers[task.type](task), { concurrency: 32, ttl_ms: 5000 })
-process.once('SIGTERM', () => worker.close())
+process.on('SIGTERM', () => worker.close())
 await worker.done

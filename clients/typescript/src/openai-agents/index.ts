@@ -23,14 +23,17 @@ export interface HoldfastSessionOptions {
 }
 
 export interface HoldfastRunOptions extends HoldfastSessionOptions {
-  /** The runner's `config`. Its input filter and its `sessionInputCallback` apply only if it is passed here. */
-  runConfig?: AgentRunConfig
+  /**
+   * The runner's `config`, or `{}` for the SDK's function `run()`. It is required, because the options of a run would
+   * silently take the place of the runner's input filter.
+   */
+  runConfig: AgentRunConfig
 }
 
 const OPTIONS = { user_id: is.orNull(is.label), ttl_ms: is.orNull(is.milliseconds) }
 const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null
 const checkOptions = is.object(OPTIONS)
-const checkRunOptions = is.object({ ...OPTIONS, runConfig: is.rule(isObject, "a runner's config") })
+const checkRunOptions = is.object({ ...OPTIONS, runConfig: is.rule(isObject, "a runner's config") }, ['runConfig'])
 const checkInput = is.rule(
   (value) => typeof value === 'string' || Array.isArray(value) || (isObject(value) && 'approve' in value),
   'a string, a list of items, or a RunState',
@@ -97,7 +100,7 @@ export class HoldfastSession implements Session {
     task: RunningTask<unknown>,
     input: Input,
     runAgent: (input: Input | AgentInputItem[], options: AgentRunOptions) => Promise<Result>,
-    options: HoldfastRunOptions = {},
+    options: HoldfastRunOptions,
   ): Promise<Result> {
     checkInput(input, 'input')
     is.callback(runAgent, 'runAgent')
@@ -109,7 +112,7 @@ export class HoldfastSession implements Session {
       session,
       history: session.#history as Deferred,
       rounds: new Rounds(task, fields.user_id ?? task.user_id ?? undefined),
-      config: runConfig ?? {},
+      config: runConfig,
       input,
       runAgent: (input, options) => runAgent(input as Input, options),
     })

@@ -43,7 +43,9 @@ export async function answer(task: RunningTask<string>, state?: RunState<undefin
   const [agent, runner] = [new Agent({ name: 'a' }), new Runner()]
   const options = { runConfig: runner.config }
   await HoldfastSession.run(task, task.payload, (input, more) => runner.run(agent, input, more), options)
-  const result = await HoldfastSession.run(task, state ?? task.payload, (input, more) => run(agent, input, more))
+  const result = await HoldfastSession.run(task, state ?? task.payload, (input, more) => run(agent, input, more), {
+    runConfig: {},
+  })
   return result.finalOutput
 }
 

@@ -63,7 +63,9 @@ async function setUp(agent, options) {
 }
 
 const runWith = (agent, more) => (task) =>
-  HoldfastSession.run(task, task.payload, (input, options) => sdk.run(agent, input, { ...options, ...more })).then(
+  HoldfastSession.run(task, task.payload, (input, options) => sdk.run(agent, input, { ...options, ...more }), {
+    runConfig: {},
+  }).then(
     ({ finalOutput }) => finalOutput,
   )
 const typesOf = ({ attempts }) => attempts.map(({ error }) => error.type)
@@ -241,7 +243,8 @@ test('bad arguments are refused with their names', async () => {
     await assert.rejects(HoldfastSession.run(task, { text: 'Hi' }, sdk.run), { argument: 'input' })
     await assert.rejects(HoldfastSession.run(task, 'Hi'), { argument: 'runAgent' })
     await assert.rejects(HoldfastSession.run(task, 'Hi', sdk.run, { runConfig: 1 }), { argument: 'options.runConfig' })
-    await assert.rejects(HoldfastSession.run({}, 'Hi', sdk.run), { argument: 'task' })
+    await assert.rejects(HoldfastSession.run(task, 'Hi', sdk.run, {}), { argument: 'options.runConfig' })
+    await assert.rejects(HoldfastSession.run({}, 'Hi', sdk.run, { runConfig: {} }), { argument: 'task' })
   })
   assert.equal(error, null)
 })
