@@ -51,7 +51,6 @@ OUTAGE_CLASSES = {
     "APITimeoutError",  # The SDKs of OpenAI and Anthropic.
     "ModelTimeoutError",  # LangChain, Pydantic AI and the OpenAI Agents SDK.
     "ModelRateLimitError",  # LangChain and Pydantic AI.
-    "IncompleteStreamError",  # LangChain.
     "OpenAIResponsesServerError",
     "ModelRequestTimeout",  # Pydantic AI.
     "ModelServerError",
