@@ -64,11 +64,13 @@ clients_tests = \
 	clients/python/tests/full/test_langgraph.py \
 	clients/python/tests/full/test_langgraph_model.py \
 	clients/python/tests/full/test_langgraph_page.py \
+	clients/python/tests/full/test_langgraph_runs.py \
 	clients/python/tests/full/test_langgraph_store.py \
 	clients/python/tests/full/test_many_tasks.py \
 	clients/python/tests/full/test_moving.py \
 	clients/python/tests/full/test_moving_jobs.py \
 	clients/python/tests/full/test_openai_agents.py \
+	clients/python/tests/full/test_openai_agents_runs.py \
 	clients/python/tests/full/test_outage_pages.py \
 	clients/python/tests/full/test_outage_sdks.py \
 	clients/python/tests/full/test_pydantic_ai.py \
@@ -89,9 +91,11 @@ clients_tests = \
 	clients/typescript/test/full/ai-model.test.js \
 	clients/typescript/test/full/ai-outages.test.js \
 	clients/typescript/test/full/ai-pages.test.js \
+	clients/typescript/test/full/ai-progress.test.js \
 	clients/typescript/test/full/ai-python.test.js \
 	clients/typescript/test/full/ai-silence.test.js \
 	clients/typescript/test/full/ai-stops.test.js \
+	clients/typescript/test/full/ai-streams.test.js \
 	clients/typescript/test/full/ai.test.js \
 	clients/typescript/test/full/busy-worker.test.js \
 	clients/typescript/test/full/answers.test.js \
@@ -104,8 +108,10 @@ clients_tests = \
 	clients/typescript/test/full/express-session.test.js \
 	clients/typescript/test/full/failover.test.js \
 	clients/typescript/test/full/integration-types.test.js \
+	clients/typescript/test/full/interruptions.test.js \
 	clients/typescript/test/full/langgraph-model.test.js \
 	clients/typescript/test/full/langgraph-postgres.test.js \
+	clients/typescript/test/full/langgraph-runs.test.js \
 	clients/typescript/test/full/langgraph-search.test.js \
 	clients/typescript/test/full/langgraph-store.test.js \
 	clients/typescript/test/full/langgraph-validation.test.js \
@@ -116,6 +122,7 @@ clients_tests = \
 	clients/typescript/test/full/moving-stores.test.js \
 	clients/typescript/test/full/networks.test.js \
 	clients/typescript/test/full/oldest-peers.test.js \
+	clients/typescript/test/full/openai-agents-runs.test.js \
 	clients/typescript/test/full/openai-agents.test.js \
 	clients/typescript/test/full/owners.test.js \
 	clients/typescript/test/full/recipes.test.js \
