@@ -8,7 +8,7 @@ import { App, callIn, decide, never, photo } from '../lib/ai-app.js'
 import { Page, textOf } from '../lib/ai-chat.js'
 import { calls, overloaded, text, toolOf } from '../lib/ai-model.js'
 import { Cluster, until } from '../lib/cluster.js'
-import { gate } from '../lib/integrations.js'
+import { emptyClient, gate, recordInto } from '../lib/integrations.js'
 import { importRelease } from '../lib/releases.js'
 
 const cluster = await Cluster.start({ size: 1 })
@@ -250,6 +250,24 @@ test('a photo travels once, and the route does not read it again', async (t) => 
   await decide(page, true)
   await page.endsWith(hf, ['A', 'A!', 'pay', 'pay!'])
   assert.ok(app.traffic < file.url.length + 50_000 && read_bytes < 100_000, `${app.traffic}, ${read_bytes}`)
+})
+
+test('loading the end of a chat reads its log once, unless the message lies before other events', async () => {
+  const requests = []
+  const hf = await emptyClient(cluster, recordInto(requests))
+  const message = (id) => ({ type: 'message', data: { id, role: 'user', parts: [] } })
+  const events = [message('a'), message('b'), { type: 'note', data: 1 }, message('c')]
+  await hf.sessions.append('chat', events, { create: { agent_id: 'agent', user_id: 'ann' } })
+  const handler = current.chatHandler(hf, { agent_id: 'agent', user: () => 'ann' })
+  const load = async (from_seq) => {
+    requests.length = 0
+    const { entries } = await (await handler(new Request(`http://app/?chat=chat&from_seq=${from_seq}`))).json()
+    return [entries.map((entry) => entry.message.id).join(''), requests.filter(({ url }) => /events/.test(url)).length]
+  }
+  assert.deepEqual(await load(0), ['abc', 1])
+  assert.deepEqual(await load(2), ['bc', 1])
+  assert.deepEqual(await load(3), ['bc', 2])
+  assert.deepEqual(await load(4), ['c', 1])
 })
 
 test('a page follows a log that the application has trimmed or rewound', async (t) => {
