@@ -131,14 +131,18 @@ function findLoss(value: unknown, depth: number): [string, string] | undefined {
   if (typeof value === 'bigint') return 'toJSON' in BigInt.prototype ? undefined : ['', 'is a bigint']
   if (typeof value !== 'object' || value === null || 'toJSON' in value) return undefined
   if (depth > DEEPEST_JSON) return ['', 'is circular or nested too deeply']
-  const kind = Object.prototype.toString.call(value).slice(8, -1)
-  if (ArrayBuffer.isView(value) || ['Map', 'Set', 'Promise', 'ArrayBuffer', 'Blob'].includes(kind)) {
-    return ['', `is of the type ${kind}`]
+  const isArray = Array.isArray(value)
+  if (!isArray && Object.getPrototypeOf(value) !== Object.prototype) {
+    const kind = Object.prototype.toString.call(value).slice(8, -1)
+    if (ArrayBuffer.isView(value) || ['Map', 'Set', 'Promise', 'ArrayBuffer', 'Blob'].includes(kind)) {
+      return ['', `is of the type ${kind}`]
+    }
   }
-  for (const member of Array.isArray(value) ? value.keys() : Object.keys(value)) {
-    const loss = findLoss((value as Record<string, unknown>)[member], depth + 1)
+  const members: unknown[] = isArray ? value : Object.values(value)
+  for (let i = 0; i < members.length; i++) {
+    const loss = findLoss(members[i], depth + 1)
     if (loss === undefined) continue
-    const step = typeof member === 'number' ? `[${member}]` : `.${member}`
+    const step = isArray ? `[${i}]` : `.${Object.keys(value)[i]}`
     return [depth > 8 ? '' : step + loss[0], loss[1]]
   }
   return undefined

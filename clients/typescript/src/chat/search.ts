@@ -42,15 +42,18 @@ const TYPED = {
 }
 const PLAIN = new Map(Object.entries(TYPED).flatMap(([plain, others]) => [...others].map((other) => [other, plain])))
 const REPLACED = new RegExp(`[${Object.values(TYPED).join('')}]`, 'g')
+const NOT_ASCII = /[\x80-\uffff]/
 
 /** Removes the differences of case, accents and typography. Each character's length is independent of the others. */
-const fold = (text: string): string =>
-  text
+function fold(text: string): string {
+  if (!NOT_ASCII.test(text)) return text.toLowerCase()
+  return text
     .normalize('NFKD')
     .replace(IGNORED, '')
     .toUpperCase()
     .toLowerCase()
     .replace(REPLACED, (character) => PLAIN.get(character) as string)
+}
 
 export function termsOf(query: unknown): [string, ...string[]] {
   const terms = typeof query === 'string' && query.length <= LONGEST_QUERY ? fold(query).match(/\S+/g) : null
@@ -60,8 +63,11 @@ export function termsOf(query: unknown): [string, ...string[]] {
 
 function textOf(content: unknown): string {
   if (!Array.isArray(content)) return typeof content === 'string' ? content : ''
-  const parts = content.map((part) => Object(part) as { type?: unknown; text?: unknown })
-  return parts.flatMap(({ type, text }) => (type === 'text' && typeof text === 'string' ? text : [])).join('\n')
+  const parts = content as ({ type?: unknown; text?: unknown } | null)[]
+  return parts
+    .filter((part) => part?.type === 'text' && typeof part.text === 'string')
+    .map((part) => part?.text)
+    .join('\n')
 }
 
 function snippetOf(text: string, term: string): ChatHit['snippet'] {
