@@ -2,6 +2,7 @@
  * many operands it is compared with, and the order of an object's members does not matter. */
 #include "api/search/filter.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <xxhash.h>
 
@@ -26,8 +27,9 @@ struct condition {
     bool has_path; /* The condition applies to the value's member at @path. */
     struct buffer path;
     unsigned end; /* The index after this condition's last nested condition. */
-    /* The digests of the operands. For range tests, the operand itself: a string or a double. */
+    /* The digests of the operands. For range tests, a string's bytes or a number's text. */
     struct buffer operand;
+    double bound;       /* The number of a range test. */
     uint8_t kind;       /* The operand's kind_of(); used only by range tests. */
     size_t most_values; /* The number of JSON values in the largest operand. */
 };
@@ -48,15 +50,35 @@ static uint8_t kind_of(struct slice place)
     return kind == '-' || (kind >= '0' && kind <= '9') ? '0' : kind;
 }
 
+/* From this magnitude on, several integers round to the same double. */
+static bool is_large(double number)
+{
+    return fabs(number) >= 0x1p53;
+}
+
+/* If the number is large, @scratch then holds its sign and digits, without fraction or exponent. */
 static double take_number(struct slice *place, struct buffer *scratch)
 {
     const struct slice after = jsonwalk_skip(*place);
+    double number;
 
     buffer_clear(scratch);
     buffer_append(scratch, place->data, place->size - after.size);
     buffer_append_byte(scratch, '\0');
     *place = after;
-    return strtod((const char *)scratch->data, NULL) + 0.0; /* Adding 0.0 turns -0 into 0. */
+    number = strtod((const char *)scratch->data, NULL) + 0.0; /* Adding 0.0 turns -0 into 0. */
+    if (is_large(number) && strpbrk((const char *)scratch->data, ".eE") != NULL) {
+        buffer_clear(scratch);
+        buffer_append_format(scratch, "%.0f", number);
+        buffer_append_byte(scratch, '\0');
+    }
+    return number;
+}
+
+/* Compare the magnitudes of two integers with the same sign. JSON has no leading zeros. */
+static int compare_digits(struct slice a, struct slice b)
+{
+    return a.size == b.size ? slice_compare(a, b) : (a.size > b.size) - (a.size < b.size);
 }
 
 static XXH128_hash_t hash(struct slice bytes, uint8_t kind)
@@ -79,7 +101,8 @@ static XXH128_hash_t digest(struct slice *place, size_t *budget, struct buffer *
     if (kind == '0') {
         const double number = take_number(place, scratch);
 
-        return hash(slice_of(&number, sizeof number), kind);
+        return hash(is_large(number) ? buffer_slice(scratch) : slice_of(&number, sizeof number),
+                    kind);
     }
     if ((kind != '[' && kind != '{') || jsonwalk_first(*place).size == 0) {
         *place = jsonwalk_skip(*place);
@@ -188,10 +211,12 @@ static bool is_in_range(const struct condition *condition, struct slice place,
         order = slice_compare(jsonwalk_string(&place, scratch), buffer_slice(&condition->operand));
     } else {
         const double number = take_number(&place, scratch);
-        double bound;
 
-        memcpy(&bound, condition->operand.data, sizeof bound);
-        order = (number > bound) - (number < bound);
+        order = (number > condition->bound) - (number < condition->bound);
+        if (order == 0 && is_large(number)) {
+            order = compare_digits(buffer_slice(scratch), buffer_slice(&condition->operand));
+            order = number < 0 ? -order : order;
+        }
     }
     return order == 0 ? test == TEST_GTE || test == TEST_LTE
                       : (order > 0) == (test == TEST_GT || test == TEST_GTE);
@@ -278,9 +303,8 @@ static enum status set_operand(struct condition *condition, struct slice place,
     } else if (condition->kind == '"') {
         buffer_append_slice(&condition->operand, jsonwalk_string(&place, scratch));
     } else if (condition->kind == '0') {
-        const double bound = take_number(&place, scratch);
-
-        buffer_append(&condition->operand, &bound, sizeof bound);
+        condition->bound = take_number(&place, scratch);
+        buffer_append_slice(&condition->operand, buffer_slice(scratch));
     }
     return STATUS_OK;
 }

@@ -29,6 +29,8 @@ static enum status check_fields(struct input *input, const json_t *body)
     static const char *const flags[] = {"/values", "/skip_invalid"};
     const json_t *limit = json_object_get(body, "limit");
     const size_t field_bytes = text_of(body, "field").size;
+    const bool is_by_vector =
+        json_object_get(body, "vector") != NULL || json_object_get(body, "field") != NULL;
     struct filter *filter;
     struct error error;
 
@@ -37,7 +39,7 @@ static enum status check_fields(struct input *input, const json_t *body)
                                  "prefix must be a string of 1 to %u bytes without NUL characters",
                                  LIMIT_ITEM_KEY_BYTES);
     }
-    if (field_bytes == 0 || field_bytes > FIELD_BYTES) {
+    if (is_by_vector && (field_bytes == 0 || field_bytes > FIELD_BYTES)) {
         return input_refuse_body(input, PROBLEM_INVALID_FIELD, "/field",
                                  "field must be a string of 1 to %u bytes", FIELD_BYTES);
     }
@@ -64,7 +66,9 @@ static enum status check_fields(struct input *input, const json_t *body)
 
 static struct slice copy_to(uint8_t **room, struct slice text)
 {
-    memcpy(*room, text.data, text.size);
+    if (text.size > 0) {
+        memcpy(*room, text.data, text.size);
+    }
     *room += text.size;
     return slice_of(*room - text.size, text.size);
 }
@@ -104,7 +108,7 @@ enum status search_query_read(struct input *input, struct search_query **query)
         return STATUS_INVALID;
     }
     read = query_of(body);
-    if (!vector_read_query(text_of(body, "vector"), &read->vector)) {
+    if (read->field.size > 0 && !vector_read_query(text_of(body, "vector"), &read->vector)) {
         free(read);
         return input_refuse_body(input, PROBLEM_INVALID_FIELD, "/vector",
                                  "vector must be an array of 1 to %u numbers, whose sum of squares "

@@ -9,7 +9,7 @@
  * @texts. */
 struct search_query {
     struct slice prefix;
-    struct slice field;
+    struct slice field;  /* If empty, the newest items are the best, and @vector is not set. */
     struct slice filter; /* JSON text, already validated with filter_open(). */
     size_t limit;
     bool with_values;

@@ -79,8 +79,7 @@ static void drop_worst(struct ranking *ranking)
 
 static bool keep(struct ranking *ranking, const struct item_row *row, double score)
 {
-    /* Round to the printed precision, so that rows with equal printed scores stay in key order. */
-    struct hit hit = {.score = round(score * 1e6) / 1e6 + 0.0};
+    struct hit hit = {.score = score};
     size_t at = ranking->n_hits;
 
     while (at > 0 && ranking->hits[at - 1].score < hit.score) {
@@ -125,10 +124,14 @@ bool ranking_add(struct ranking *ranking, const struct item_row *row)
     if (!filter_matches(ranking->filter, value)) {
         return true;
     }
+    if (query->field.size == 0) {
+        return keep(ranking, row, (double)row->updated_at_ms);
+    }
     found = vector_score(&query->vector, jsonwalk_member(value, query->field, &ranking->scratch),
                          &ranking->scratch);
     if (found.verdict == VECTOR_SCORED) {
-        return keep(ranking, row, found.score);
+        /* Round to the printed precision, so that equal printed scores stay in key order. */
+        return keep(ranking, row, round(found.score * 1e6) / 1e6 + 0.0);
     }
     ranking->n_skipped += found.verdict != VECTOR_NONE;
     return found.verdict < VECTOR_MALFORMED || query->skips_invalid ||

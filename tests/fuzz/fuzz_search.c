@@ -16,6 +16,17 @@ static json_t *tree_of(struct slice text)
                       JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, NULL);
 }
 
+/* The trees hold doubles, which may confuse integers of 16 digits or more. */
+static bool has_long_digits(struct slice text)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < text.size && n < 16; i++) {
+        n = text.data[i] >= '0' && text.data[i] <= '9' ? n + 1 : 0;
+    }
+    return n == 16;
+}
+
 static void check_equality(struct slice operand, struct slice value)
 {
     json_t *trees[2] = {tree_of(operand), tree_of(value)};
@@ -27,9 +38,12 @@ static void check_equality(struct slice operand, struct slice value)
     buffer_append_byte(&text, '}');
     if (filter_open(buffer_slice(&text), &filter, NULL) == STATUS_OK) {
         CHECK(filter_matches(filter, jsonwalk_start(operand)));
-        CHECK(trees[0] == NULL || trees[1] == NULL ||
-              filter_matches(filter, jsonwalk_start(value)) ==
-                  (json_equal(trees[0], trees[1]) == 1));
+        if (trees[0] != NULL && trees[1] != NULL) {
+            const bool matches = filter_matches(filter, jsonwalk_start(value));
+
+            CHECK(matches == (json_equal(trees[0], trees[1]) == 1) ||
+                  (!matches && (has_long_digits(operand) || has_long_digits(value))));
+        }
         filter_close(filter);
     }
     buffer_close(&text);

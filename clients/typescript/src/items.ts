@@ -3,7 +3,7 @@ import { alone as build, itemPath, type ItemOptions } from './builders.js'
 import { bodyOf, call } from './call.js'
 import type { Scope } from './cluster.js'
 import { decodeMember } from './encoding.js'
-import { unlessAbsent } from './errors.js'
+import { InvalidArgument, unlessAbsent } from './errors.js'
 import { LIST, List, type ListOptions } from './list.js'
 import { withQuery, write, type Operation } from './operation.js'
 import type { CallOptions, Conditions, ItemRow, ReadOptions, WriteOptions } from './types.js'
@@ -31,9 +31,9 @@ export interface ItemFilters extends ListOptions {
 
 export interface ItemSearch extends ReadOptions {
   prefix: string
-  /** The top-level member of each value that holds its vector. */
-  field: string
-  vector: Vector
+  /** The top-level member of each value that holds its vector. Without this and `vector`, the newest items are found. */
+  field?: string
+  vector?: Vector
   filter?: object
   /** From 1 to 500; 10 by default. */
   limit?: number
@@ -43,7 +43,7 @@ export interface ItemSearch extends ReadOptions {
   skip_invalid?: boolean
 }
 
-/** `score` is the cosine similarity, from -1 to 1. */
+/** `score` is the cosine similarity, from -1 to 1. Without a vector, it is `updated_at` in milliseconds. */
 export type FoundItem<Value = unknown> = ItemRow<Value> & { score: number }
 
 export interface FoundItems<Value = unknown> {
@@ -66,7 +66,7 @@ const checkSearch = is.object(
     skip_invalid: is.boolean,
     ...is.READ,
   },
-  ['prefix', 'field', 'vector'],
+  ['prefix'],
 )
 
 const checkFilters = is.object({ prefix: is.text, after: is.text, before: is.text, values: is.boolean, ...LIST })
@@ -168,9 +168,12 @@ export class Items {
   async search<Value = unknown>(search: ItemSearch): Promise<FoundItems<Value>> {
     checkSearch(search, 'search')
     const { prefix, field, vector, filter, limit, values, skip_invalid, ...options } = search
+    if ((field === undefined) !== (vector === undefined)) {
+      throw new InvalidArgument(field === undefined ? 'search.field' : 'search.vector', 'is missing')
+    }
     // Dropping an undefined member would make it match everything.
     const pattern: unknown = filter && JSON.parse(JSON.stringify(filter, (_, member: unknown) => member ?? null))
-    const body = { prefix, field, vector: Array.from(vector), filter: pattern, limit, values, skip_invalid }
+    const body = { prefix, field, vector: vector && Array.from(vector), filter: pattern, limit, values, skip_invalid }
     return bodyOf(this.#scope, { ...write('POST', 'search/items', body), kind: 'read', wait_ms: SEARCH_MS }, options)
   }
 

@@ -1204,9 +1204,9 @@ export interface components {
         };
         SearchItemsRequest: {
             prefix: string;
-            /** @description The top-level member of each value that holds its vector. */
-            field: string;
-            vector: number[];
+            /** @description The top-level member of each value that holds its vector. Omit both field and vector to find the newest items. */
+            field?: string;
+            vector?: number[];
             filter?: components["schemas"]["JsonObject"];
             /** @description 10 by default. */
             limit?: number;

@@ -87,6 +87,16 @@ test("the node's filter agrees with the stores'", async () => {
   assert.deepEqual(keysOf(await search('filter/', { filter: { n: undefined } })), ['absent', 'null'])
 })
 
+test('without a field and a vector, the newest items come first', async () => {
+  for (const key of 'bca') await hf.items.put(`newest/${key}`, key === 'c' ? new Uint8Array(1) : { key })
+  const rows = await hf.items.list({ prefix: 'newest/' }).toArray()
+  const wanted = rows.map(({ key, updated_at }) => [key, Date.parse(updated_at)]).sort((a, b) => b[1] - a[1])
+  const { items, skipped } = await hf.items.search({ prefix: 'newest/', values: false })
+  assert.deepEqual([items.map(({ key, score }) => [key, score]), skipped], [wanted, 0])
+  await assert.rejects(search('newest/', { field: undefined }), { name: 'InvalidArgument', message: /search\.field/ })
+  await assert.rejects(search('newest/', { vector: undefined }), { name: 'InvalidArgument', message: /search\.vector/ })
+})
+
 test('each form of a stored vector is scored, omitted or named', async () => {
   const scored = [
     '[3,4]',

@@ -147,7 +147,7 @@ static const struct kind {
     {2, "GET", "<in>/items(/<key>|?<page>(|&prefix=k)(|&after=<key>)(|&values=true))", "", ""},
     {1, "POST", "<in>/items", "", "{'keys':['<key>','<key>']}"},
     {2, "POST", "<in>/search/items", "",
-     "{'prefix':'(k|k/|l)','field':'(a|c)','vector':[<n>](|,'filter':<object>)(|,'limit':<n>)"
+     "{'prefix':'(k|k/|l)'(|,'field':'(a|c)','vector':[<n>])(|,'filter':<object>)(|,'limit':<n>)"
      "(|,'values':false)(|,'skip_invalid':true)}"},
     {14, "POST", "<in>/transactions", "<once>", "{'ops':[<op>,<op>(|,<op>(|,<op>,<op>))]}"},
     {8, "POST", "<in>/transactions", "<once>", "{'ops':[<task_ops>(||,<op>)]}"},

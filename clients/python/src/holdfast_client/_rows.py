@@ -55,7 +55,7 @@ class ItemRow(Item):
 @dataclass(frozen=True)
 class FoundItem(ItemRow):
     score: float
-    """The cosine similarity, from -1 to 1."""
+    """The cosine similarity, from -1 to 1. Without a vector, `updated_at` in milliseconds."""
 
 
 @dataclass(frozen=True)

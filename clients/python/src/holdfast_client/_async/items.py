@@ -103,14 +103,24 @@ class AsyncItems:
         return int((await call(self._scope, operation, options)).body["value"])
 
     async def search(
-        self, *, prefix: str, field: str, vector: Vector, **options: Unpack[opt.ItemSearch]
+        self,
+        *,
+        prefix: str,
+        field: str | None = None,
+        vector: Vector | None = None,
+        **options: Unpack[opt.ItemSearch],
     ) -> FoundItems:
-        """Returns the items under `prefix` whose JSON member `field` is nearest to `vector`."""
+        """Returns the items under `prefix` whose JSON member `field` is nearest to `vector`.
+
+        Without both, it returns the newest items.
+        """
         check.text(prefix, "prefix")
-        check.text(field, "field")
         check.keywords(options, SEARCH, check.READ)
         body = {name: value for name in SEARCH if (value := given(options, name)) is not None}
-        body |= {"prefix": prefix, "field": field, "vector": numbers_of(vector, "vector")}
+        body["prefix"] = prefix
+        if field is not None or vector is not None:
+            check.text(field, "field")
+            body |= {"field": field, "vector": numbers_of(vector, "vector")}
         operation = replace(write("POST", "search/items", body), kind="read", wait_ms=SEARCH_MS)
         found = (await call(self._scope, operation, options)).body
         items = [load(FoundItem, row) for row in found["items"]]
