@@ -94,7 +94,8 @@ def test_filters(store):
     cases = json.loads((TYPESCRIPT / "test/lib/store-filters.json").read_bytes())
     store.batch(PutOp(NS, *memory) for memory in cases["memories"].items())
     for case in cases["searches"]:
-        assert keys(store.search(NS, filter=case["filter"])) == case["keys"], case
+        for limit in 500, 501:  # The node filters, or the client.
+            assert keys(store.search(NS, filter=case["filter"], limit=limit)) == case["keys"], case
     assert keys(store.search(NS, filter={"n": {"$in": (1, 2)}})) == ["one"]
 
 
@@ -129,6 +130,38 @@ def test_a_search_sorts_and_filters_all_pages(store):
     wanted = [each for each in everything if each.value["n"] > 600][2:5]
     assert store.search(NS, filter={"n": {"$gt": 600}}, offset=2, limit=3) == wanted
     assert store.search(NS, limit=0) == []
+
+
+def test_a_search_for_up_to_500_memories_is_one_request_in_the_order_of_a_scan(store, relay):
+    store.batch(PutOp((*NS, f"{i % 3}"), f"k{' ' * (i % 2)}{i}", {"n": i}) for i in range(600))
+    scanned = relay.store.search(NS, limit=501)
+    assert {each.method for each in relay.take_requests()} == {"GET"}
+    assert relay.store.search(NS, offset=490) == scanned[490:500]
+    assert [each.path.rpartition("/search/")[2][:5] for each in relay.take_requests()] == ["items"]
+    too_many_members = dict.fromkeys(map(str, range(32)))
+    assert keys(store.search(NS, filter=too_many_members)) == keys(scanned[:10])
+
+
+@pytest.mark.parametrize("limit", [500, 501])
+def test_large_integers_compare_exactly(store, limit):
+    ids = [-(10**20), -(2**60) - 1, -(2**60), 2**53 - 1, 2**53, 2**53 + 1, 10**20 - 1, 1e20]
+    ids += [10**20 + 1, 2**100, 2**100 + 1]
+    store.batch(PutOp(NS, f"{i:02}", {"id": id}) for i, id in enumerate(ids))
+
+    def found(wanted):
+        return [each.value["id"] for each in store.search(NS, filter={"id": wanted}, limit=limit)]
+
+    for i, id in enumerate(ids):
+        assert found(int(id)) == found({"$in": [id]}) == [id]
+        assert (found({"$lte": id}), found({"$gt": id})) == (ids[: i + 1], ids[i + 1 :])
+
+
+def test_a_listing_of_namespaces_skips_the_rest_of_a_large_one(store, relay):
+    namespaces = [NS, (*NS, "-"), (*NS, "0"), ("notes0",)]
+    store.batch(PutOp(NS, str(i), {}) for i in range(1100))
+    store.batch(PutOp(labels, "k", {}) for labels in namespaces)
+    assert relay.store.list_namespaces() == namespaces
+    assert len(relay.take_requests()) == 2
 
 
 def test_large_memories_are_split_across_requests(store):

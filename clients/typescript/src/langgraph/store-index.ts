@@ -7,7 +7,7 @@ import { InvalidArgument, PreconditionFailed, unlessAbsent } from '../errors.js'
 import { MOST_DIMENSIONS, encodeVector, type Vector } from '../vectors.js'
 import { compileFilter } from './filter.js'
 import { CURRENT } from './requests.js'
-import { memoryOf, prefixOf } from './store-layout.js'
+import { itemFilterOf, memoryOf, prefixOf } from './store-layout.js'
 
 const MOST_ROWS = 500
 
@@ -100,8 +100,7 @@ export class StoreIndex {
     is.integer(0, MOST_ROWS)(offset + limit, 'offset + limit')
     if (limit === 0) return []
     const vector = this.#checked(await this.config.embeddings.embedQuery(query))
-    const filter = Object.keys(pattern).length > 0 ? { value: pattern } : undefined
-    const search = { prefix, field: this.#field, vector, filter, limit: offset + limit, ...CURRENT }
+    const search = { prefix, field: this.#field, vector, filter: itemFilterOf(pattern), limit: offset + limit, ...CURRENT }
     const { items, skipped } = await this.hf.items.search(search)
     if (skipped > 0 && !this.#hasWarned) {
       this.#hasWarned = true

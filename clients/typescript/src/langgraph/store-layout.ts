@@ -31,6 +31,17 @@ export function keyOf(namespace: readonly string[], key: string): string {
 /** The prefix of the memories that have exactly the same namespace as this item. */
 export const siblingsOf = (key: string): string => `${key.slice(0, key.lastIndexOf('/'))}/!`
 
+/** A bound between the keys of this item's namespace and those of the next. */
+export function behindSiblingsOf(key: string): string {
+  const siblings = siblingsOf(key)
+  // The character after "!" precedes every label. A foreign item has no siblings.
+  return key.startsWith(siblings) ? `${siblings.slice(0, -1)}"` : key
+}
+
+/** The filter for the items whose memories match the pattern. */
+export const itemFilterOf = (pattern: object | null | undefined): object | undefined =>
+  pattern && Object.keys(pattern).length > 0 ? { value: pattern } : undefined
+
 /** The namespace in an item's key. Undefined if a label is hashed, or has an unpaired surrogate. */
 export function labelsOf(key: string): string[] | undefined {
   const segments = key.split('/').slice(1, -1)

@@ -3,9 +3,10 @@ import type { Item, ListNamespacesOperation, MatchCondition, SearchOperation } f
 
 import * as is from '../arguments.js'
 import type { Client } from '../client.js'
+import { HoldfastError } from '../errors.js'
 import { compareText, compileFilter } from './filter.js'
 import { CURRENT } from './requests.js'
-import { checkLabels, labelsOf, memoryOf, prefixOf, siblingsOf } from './store-layout.js'
+import { behindSiblingsOf, checkLabels, itemFilterOf, labelsOf, memoryOf, prefixOf, siblingsOf } from './store-layout.js'
 
 const PAGE_ROWS = 500
 
@@ -15,13 +16,22 @@ function windowOf(offset: number, limit: number): [start: number, end: number] {
   return [offset, offset + limit]
 }
 
-const newestFirst = (a: Item, b: Item): number =>
-  b.updatedAt.getTime() - a.updatedAt.getTime() || compareText(a.key, b.key)
+/** Sorting is stable, so equal times stay in the order of their items, as on the node. */
+const newestFirst = (a: Item, b: Item): number => b.updatedAt.getTime() - a.updatedAt.getTime()
 
 export async function search(hf: Client, operation: SearchOperation): Promise<Item[]> {
   const prefix = prefixOf(operation.namespacePrefix)
   const matches = compileFilter(operation.filter ?? {})
   const [start, end] = windowOf(operation.offset ?? 0, operation.limit ?? 10)
+  if (end > 0 && end <= PAGE_ROWS) {
+    try {
+      const { items } = await hf.items.search({ prefix, filter: itemFilterOf(operation.filter), limit: end, ...CURRENT })
+      return items.slice(start).map(memoryOf)
+    } catch (error) {
+      // A scan has none of the limits of the node's search.
+      if (!(error instanceof HoldfastError && (error.status === 400 || error.status === 413))) throw error
+    }
+  }
   const found: Item[] = []
   for await (const row of hf.items.list({ prefix, values: true, limit: PAGE_ROWS, ...CURRENT })) {
     const memory = memoryOf(row)
@@ -32,10 +42,22 @@ export async function search(hf: Client, operation: SearchOperation): Promise<It
   return found.sort(newestFirst).slice(start, end)
 }
 
+/** Yields at least one key of each namespace. A page starts behind the namespace with which the last one ended. */
+async function* someKeys(hf: Client, prefix: string): AsyncGenerator<string, void> {
+  let after: string | undefined
+  for (let cursor: string | undefined; ; ) {
+    const { items, next_cursor } = await hf.items.list({ prefix, after, limit: PAGE_ROWS, ...CURRENT }).page(cursor)
+    for (const { key } of items) yield key
+    if (next_cursor === null) return
+    const last = items.at(-1) // A page can be empty.
+    ;[after, cursor] = last ? [behindSiblingsOf(last.key), undefined] : [after, next_cursor]
+  }
+}
+
 async function* namespacesBelow(hf: Client, prefix: string): AsyncGenerator<string[], void> {
   const hashed: string[] = []
   let previous = ''
-  for await (const { key } of hf.items.list({ prefix, limit: PAGE_ROWS, ...CURRENT })) {
+  for await (const key of someKeys(hf, prefix)) {
     if (siblingsOf(key) === previous) continue
     previous = siblingsOf(key)
     const labels = labelsOf(key)

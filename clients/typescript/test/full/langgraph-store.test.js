@@ -62,7 +62,10 @@ test('filters', async () => {
   const { memories, searches } = JSON.parse(readFileSync(new URL('../lib/store-filters.json', import.meta.url)))
   await store.batch(Object.entries(memories).map((memory) => put(...memory)))
   for (const { filter, keys: wanted } of [...searches, { filter: { n: undefined }, keys: ['absent', 'null'] }]) {
-    assert.deepEqual(keys(await store.search(NS, { filter })), wanted, JSON.stringify(filter))
+    // The node filters, or the client.
+    for (const limit of [500, 501]) {
+      assert.deepEqual(keys(await store.search(NS, { filter, limit })), wanted, JSON.stringify(filter))
+    }
   }
   await store.put(NS, 'date', { at: new Date(1) })
   assert.deepEqual(keys(await store.search(NS, { filter: { at: { $gt: new Date(0) } } })), ['date'])
@@ -101,6 +104,30 @@ test('a search sorts and filters all pages', async () => {
   assert.deepEqual([everything.length, everything[0].key, everything[0].createdAt], [1100, '700', old.createdAt])
   const wanted = everything.filter(({ value }) => value.n > 600).slice(2, 5)
   assert.deepEqual(await store.search(NS, { filter: { n: { $gt: 600 } }, offset: 2, limit: 3 }), wanted)
+})
+
+test('a search for up to 500 memories is one request, in the order of a scan', async () => {
+  const requests = []
+  const store = await emptyStore(recordInto(requests))
+  const takePaths = () => [...new Set(requests.splice(0).map(({ url }) => /(search\/)?items/.exec(url)?.[0]))]
+  await store.batch(times(600, (n) => put(`k${' '.repeat(n % 2)}${n}`, { n }, [...NS, `${n % 3}`])))
+  takePaths()
+  const scanned = await store.search(NS, { limit: 501 })
+  assert.deepEqual(takePaths(), ['items'])
+  assert.deepEqual(await store.search(NS, { offset: 490 }), scanned.slice(490, 500))
+  assert.deepEqual(takePaths(), ['search/items'])
+  const tooManyMembers = Object.fromEntries(times(32, (i) => [i, null]))
+  assert.deepEqual(await store.search(NS, { filter: tooManyMembers }), scanned.slice(0, 10))
+})
+
+test('a listing of namespaces skips the rest of a large one', async () => {
+  const requests = []
+  const store = await emptyStore(recordInto(requests))
+  const namespaces = [NS, [...NS, '-'], [...NS, '0'], ['notes0']]
+  await store.batch([...times(1100, (i) => put(`${i}`)), ...namespaces.map((labels) => put('k', {}, labels))])
+  requests.length = 0
+  assert.deepEqual(await store.listNamespaces(), namespaces)
+  assert.equal(new Set(requests.map(({ url }) => new URL(url).search)).size, 2)
 })
 
 test('large memories are split across requests', async () => {

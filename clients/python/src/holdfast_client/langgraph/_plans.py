@@ -72,9 +72,15 @@ class Scan:
     values: bool
     limit: int
     cursor: str | None = None
+    after: str | None = None
 
     def options(self) -> dict[str, Any]:
-        return {"prefix": self.prefix, "values": self.values, "limit": self.limit}
+        return {
+            "prefix": self.prefix,
+            "values": self.values,
+            "limit": self.limit,
+            "after": self.after,
+        }
 
 
 @dataclass(frozen=True)

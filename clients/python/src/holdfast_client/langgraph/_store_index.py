@@ -16,6 +16,7 @@ from ._filter import compile_filter
 from ._plans import Call, Embed, Plan, Scan
 from ._requests import MOST_ROWS
 from ._store_layout import Namespace, memory_of, prefix_of
+from ._store_scans import search_on_node
 
 REINDEXED_ROWS = 100
 
@@ -86,9 +87,9 @@ class StoreIndex:
             memory[self._field] = [encoded[text] for text in each]
 
     def search(self, query: str, op: SearchOp) -> Plan[list[SearchItem]]:
-        prefix, model = prefix_of(op.namespace_prefix), self._embeddings
-        # Compile the filter only to validate it. A bad filter then raises the same error as in a
-        # search without a query.
+        model = self._embeddings
+        # Validate the search before the model is called, with the same errors as without a query.
+        prefix_of(op.namespace_prefix)
         compile_filter(op.filter)
         check.integer()(op.offset, "offset")
         check.integer()(op.limit, "limit")
@@ -98,15 +99,7 @@ class StoreIndex:
         vector = yield Embed(
             lambda _: model.embed_query(query), lambda _: model.aembed_query(query)
         )
-        asked: dict[str, Any] = {
-            "prefix": prefix,
-            "field": self._field,
-            "vector": self._checked(vector),
-            "filter": {"value": op.filter} if op.filter else None,
-            "limit": op.offset + op.limit,
-            "consistency": "linearizable",
-        }
-        found = yield Call(lambda hf: hf.items.search(**asked), lambda hf: hf.items.search(**asked))
+        found = yield from search_on_node(op, field=self._field, vector=self._checked(vector))
         if found.skipped > 0 and not self._has_warned:
             self._has_warned = True
             omitted = f"{found.skipped} memories that lack {self._field}"

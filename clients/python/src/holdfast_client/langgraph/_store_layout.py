@@ -48,6 +48,13 @@ def siblings_of(key: str) -> str:
     return key.rpartition("/")[0] + "/!"
 
 
+def behind_siblings_of(key: str) -> str:
+    """A bound between the keys of this item's namespace and those of the next."""
+    siblings = siblings_of(key)
+    # The character after "!" precedes every label. A foreign item has no siblings.
+    return siblings[:-1] + '"' if key.startswith(siblings) else key
+
+
 def _label_of(segment: str) -> str:
     if not segment.startswith("@"):
         return segment

@@ -1,16 +1,24 @@
 """The store's operations that scan a prefix: searching, and listing namespaces."""
 
-from collections.abc import Callable
 from itertools import takewhile
+from typing import Any
 
 from langgraph.store.base import Item, ListNamespacesOp, MatchCondition, SearchItem, SearchOp
 
-from .. import ItemRow
+from .. import FoundItems, HoldfastError
 from .. import _checks as check
 from ._filter import compile_filter
-from ._plans import Get, Plan, Scan
+from ._plans import Call, Get, Plan, Scan
 from ._requests import MOST_ROWS, Range, read_range
-from ._store_layout import Namespace, check_labels, labels_of, memory_of, prefix_of, siblings_of
+from ._store_layout import (
+    Namespace,
+    behind_siblings_of,
+    check_labels,
+    labels_of,
+    memory_of,
+    prefix_of,
+    siblings_of,
+)
 
 
 def _window_of(op: SearchOp | ListNamespacesOp) -> slice:
@@ -19,34 +27,45 @@ def _window_of(op: SearchOp | ListNamespacesOp) -> slice:
     return slice(op.offset, op.offset + op.limit)
 
 
-def _scan(prefix: str, visit: Callable[[ItemRow], object], *, values: bool) -> Plan[None]:
-    cursor = None
-    while True:
-        page = yield Scan(prefix, values, MOST_ROWS, cursor)
-        for row in page.items:
-            visit(row)
-        if (cursor := page.next_cursor) is None:
-            return
-
-
-def _newest_first(memory: Item) -> tuple[float, str]:
-    return -memory.updated_at.timestamp(), memory.key
+def search_on_node(op: SearchOp, **nearest: Any) -> Plan[FoundItems]:
+    """Finds the memories up to the end of the window: the newest, or the nearest to a vector."""
+    asked: dict[str, Any] = {
+        "prefix": prefix_of(op.namespace_prefix),
+        "filter": {"value": op.filter} if op.filter else None,
+        "limit": op.offset + op.limit,
+        "consistency": "linearizable",
+        **nearest,
+    }
+    found: FoundItems = yield Call(
+        lambda hf: hf.items.search(**asked), lambda hf: hf.items.search(**asked)
+    )
+    return found
 
 
 def search(op: SearchOp) -> Plan[list[SearchItem]]:
     matches, window = compile_filter(op.filter), _window_of(op)
+    if 0 < window.stop <= MOST_ROWS:
+        try:
+            newest = yield from search_on_node(op)
+            return [memory_of(SearchItem, row) for row in newest.items[window]]
+        except HoldfastError as error:
+            # A scan has none of the limits of the node's search.
+            if error.status not in (400, 413):
+                raise
+
     found: list[SearchItem] = []
-
-    def visit(row: ItemRow) -> None:
-        memory = memory_of(SearchItem, row)
-        if matches(memory.value):
-            found.append(memory)
-        if len(found) > 2 * window.stop:  # Limit memory: drop matches beyond the requested page.
-            found.sort(key=_newest_first)
+    cursor = None
+    while True:
+        page = yield Scan(prefix_of(op.namespace_prefix), True, MOST_ROWS, cursor)
+        memories = (memory_of(SearchItem, row) for row in page.items)
+        found += [memory for memory in memories if matches(memory.value)]
+        cursor = page.next_cursor
+        if cursor is None or len(found) > 2 * window.stop:
+            # The sort is stable, so equal times stay in the order of their items, as on the node.
+            found.sort(key=lambda memory: memory.updated_at, reverse=True)
             del found[window.stop :]
-
-    yield from _scan(prefix_of(op.namespace_prefix), visit, values=True)
-    return sorted(found, key=_newest_first)[window]
+        if cursor is None:
+            return found[window]
 
 
 def _read_namespaces(keys: list[str]) -> Plan[list[Namespace]]:
@@ -60,12 +79,22 @@ def _read_namespaces(keys: list[str]) -> Plan[list[Namespace]]:
     return found
 
 
-def _namespaces_below(prefix: str) -> Plan[list[Namespace]]:
+def _first_keys(prefix: str) -> Plan[list[str]]:
+    """Returns one key of each namespace. A page starts behind the last one's namespace."""
     first_keys: dict[str, str] = {}
-    yield from _scan(
-        prefix, lambda row: first_keys.setdefault(siblings_of(row.key), row.key), values=False
-    )
-    decoded = {key: labels_of(key) for key in first_keys.values()}
+    after = cursor = None
+    while True:
+        page = yield Scan(prefix, False, MOST_ROWS, cursor, after)
+        for row in page.items:
+            first_keys.setdefault(siblings_of(row.key), row.key)
+        if (cursor := page.next_cursor) is None:
+            return [*first_keys.values()]
+        if page.items:  # A page can be empty.
+            after, cursor = behind_siblings_of(page.items[-1].key), None
+
+
+def _namespaces_below(prefix: str) -> Plan[list[Namespace]]:
+    decoded = {key: labels_of(key) for key in (yield from _first_keys(prefix))}
     found = [labels for labels in decoded.values() if labels is not None]
     hashed = [key for key, labels in decoded.items() if labels is None]
     for start in range(0, len(hashed), MOST_ROWS):
