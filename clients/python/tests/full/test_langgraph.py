@@ -13,7 +13,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Annotated, TypedDict
 
 import pytest
-from langchain_core.messages import AIMessageChunk
+from langchain_core.messages import AIMessage, AIMessageChunk, RemoveMessage
 from langgraph.channels import DeltaChannel
 from langgraph.checkpoint.base import BaseCheckpointSaver, empty_checkpoint
 from langgraph.checkpoint.conformance import checkpointer_test, validate
@@ -394,7 +394,7 @@ def chains_of(hf):
     return len({key.split("/")[4] for key in keys_of(hf) if "/p/" in key})
 
 
-def test_a_value_is_written_whole_after_an_edit_a_deletion_or_when_it_is_forgotten(hf):
+def test_a_value_is_written_whole_if_it_shares_nothing_after_a_deletion_or_when_it_is_forgotten(hf):
     saver, elements = HoldfastSaver(hf, cache_size=2), ["x" * 2000]
 
     def step(chains, change=lambda: elements.append("more")):
@@ -408,11 +408,61 @@ def test_a_value_is_written_whole_after_an_edit_a_deletion_or_when_it_is_forgott
     step(1)
     step(1, lambda: saver.get(first))  # Neither this read nor an equal value ends the chain.
     step(1)
-    step(2, lambda: elements.insert(1, "edit"))
-    step(3, elements.pop)
+    step(1, lambda: elements.insert(1, "edit"))
+    step(1, elements.pop)
+    step(2, lambda: elements.__setitem__(0, "y" * 2000))
     step(1, lambda: HoldfastSaver(hf).delete_thread("t"))
     step(2, lambda: put(saver, thread_of("a"), {"list": elements}))
     step(5, lambda: put(saver, thread_of("b"), {"list": elements, "other": elements}))
+
+
+@pytest.mark.parametrize(("shared", "chains"), [(255, 2), (256, 1)])
+@pytest.mark.parametrize("is_front", [True, False])
+def test_a_value_shares_256_bytes_or_more(hf, saver, shared, chains, is_front):
+    same = b"s" * shared
+    first, second = (same + b"a" * 2000, same + b"b" * 2000)
+    if not is_front:
+        first, second = (b"a" * 2000 + same, b"b" * 900 + same + b"b" * 900)
+    for middle in first, second:
+        put(saver, T, {"log": b"head:" + middle + b"."})
+    assert values_of(HoldfastSaver(hf), T) == {"log": b"head:" + second + b"."}
+    assert chains_of(hf) == chains
+
+
+def test_a_new_chain_starts_after_a_value_with_17_spans(hf, saver):
+    log, chains = os.urandom(2000), []
+    for _ in range(18):  # The last bytes are replaced, which adds one span.
+        log = log[:-300] + os.urandom(600)
+        put(saver, T, {"log": log})
+        assert values_of(HoldfastSaver(hf), T) == {"log": log}
+        chains.append(chains_of(hf))
+    assert chains == [1] * 17 + [2]
+
+
+def test_a_list_that_only_grows_is_always_a_whole_chain(hf, saver):
+    for length in range(14, 19):
+        put(saver, T, {"list": [f"{i:0200}" for i in range(length)]})
+    rows = hf.items.list(prefix="lg-py/t/t/v/", values=True)
+    assert ["chain" in row.value for row in rows] == [True] * 5
+
+
+def test_a_trimmed_thread_stores_each_message_once_and_reads_only_its_window(hf):
+    def trim(state):
+        return {"messages": [RemoveMessage(message.id) for message in state["messages"][:-19]]}
+
+    def tool(_):
+        return {"messages": [AIMessage(os.urandom(5000).hex())]}
+
+    builder = StateGraph(MessagesState).add_sequence([trim, tool]).add_edge(START, "trim")
+    *workers, reader = [builder.compile(HoldfastSaver(hf)) for _ in range(3)]
+    states = [workers[turn % 2].invoke(HELLO, T) for turn in range(30)]
+    pieces = [*hf.items.list(prefix="lg-py/t/t/p/", limit=500)]
+    assert sum(row.size_bytes for row in pieces) < 1.5 * 30 * 10_000
+    assert [one.values for one in reader.get_state_history(T) if not one.next] == states[::-1]
+
+    last_chain = max(pieces, key=lambda row: row.revision).key.rpartition("/")[0]
+    hf.items.delete(f"{last_chain}/{0:012}")
+    assert reader.get_state(T).values == states[-1]
 
 
 def test_a_serializer_may_encrypt(hf):

@@ -11,6 +11,8 @@ import random
 import threading
 
 import pytest
+from langchain_core.messages import HumanMessage, RemoveMessage
+from langgraph.checkpoint.memory import InMemorySaver
 from langgraph.func import entrypoint
 from langgraph.func import task as graph_task
 from langgraph.graph import START, MessagesState, StateGraph
@@ -214,3 +216,48 @@ def seeds():
 @pytest.mark.parametrize("seed", seeds())
 def test_each_message_and_answer_takes_effect_once(start, seed):
     start(seed).run()
+
+
+def random_edit(chance, messages, name):
+    """Returns an update that adds messages, and may trim the list or change some of it."""
+
+    def message(id):
+        size = chance.choice([5, 300, 3000])
+        return HumanMessage(chance.choice(["x" * size, chance.randbytes(size).hex()]), id=id)
+
+    ids = [each.id for each in messages]
+    some = chance.sample(ids, min(len(ids), chance.randrange(3)))
+    edits = [
+        [],
+        [message(id) for id in some],
+        [RemoveMessage(id) for id in some],
+        [RemoveMessage(id) for id in ids[chance.randrange(2) : -chance.randrange(8, 20)]],
+    ]
+    return [*chance.choice(edits), *(message(f"{name}.{i}") for i in range(chance.randrange(4)))]
+
+
+def test_a_trimmed_thread_reads_as_with_the_memory_saver_after_edits_forks_and_restarts(hf):
+    def graph_of(saver):
+        return sequence(saver, lambda _: {})
+
+    def messages_at(graph, config):
+        return graph.get_state(config).values.get("messages", [])
+
+    chance = random.Random(int(os.environ.get("HOLDFAST_TEST_SEED", "1")))
+    model, workers = graph_of(InMemorySaver()), [graph_of(HoldfastSaver(hf)) for _ in range(2)]
+    history = [(thread_of("t"), thread_of("t"))]
+    for step in range(rounds(60, 1000)):
+        if chance.random() < 0.1:
+            workers[step % 2] = graph_of(HoldfastSaver(hf))
+        is_fork = step > 0 and chance.random() < 0.1
+        ours, theirs = chance.choice(history[1:]) if is_fork else history[-1]
+        update = {"messages": random_edit(chance, messages_at(model, theirs), step)}
+        ours = chance.choice(workers).update_state(ours, update, "step0")
+        history.append((ours, model.update_state(theirs, update, "step0")))
+
+    wanted = [messages_at(model, theirs) for _, theirs in history[1:]]
+    reader = graph_of(HoldfastSaver(hf))
+    assert [messages_at(reader, ours) for ours, _ in history[1:]] == wanted
+    listed = reader.get_state_history(thread_of("t"))
+    assert [each.values["messages"] for each in listed] == wanted[::-1]
+    assert any("spans" in row.value for row in hf.items.list(prefix="lg-py/t/t/v/", values=True))

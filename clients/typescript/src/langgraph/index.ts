@@ -211,8 +211,8 @@ export class HoldfastSaver extends BaseCheckpointSaver {
     const [rows, entries] = await readRanges(this.#hf, [reader.rangeOf(ns, id), only(keys.entry)])
     this.#writer.rememberUser(keys, entries?.[0]?.user_id ?? null)
 
-    for await (const { tuple, writes, ends } of reader.load(rows as CheckpointRow[])) {
-      this.#writer.rememberEnds(keys, ns, ends)
+    for await (const { tuple, writes, large } of reader.load(rows as CheckpointRow[])) {
+      this.#writer.rememberValues(keys, ns, large)
       if (attempt === undefined) return tuple
       tuple.pendingWrites = attempt.rewind(writes, tuple.pendingWrites ?? [])
       const { writer } = (rows?.[0] as CheckpointRow).value

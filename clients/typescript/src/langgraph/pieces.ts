@@ -1,100 +1,200 @@
-// Large values are kept in chains of pieces. A value that has grown at its end continues the chain of the one before.
+// Large values are kept in chains of pieces, which grow only at their end. A value consists of spans of its chain. A
+// channel's new value reuses the spans that it shares with the previous one, and appends its other bytes.
 import type { Client } from '../client.js'
 import { concat, fromBase64, toBase64 } from '../encoding.js'
-import { digestOf, type Digests } from './digests.js'
-import { lastSegmentOf, type Bytes, type PiecedBytes, type ThreadKeys } from './layout.js'
-import { readRanges, type Row, type Write } from './requests.js'
+import { internalsOf } from '../internals.js'
+import { digestOf, type Digest } from './digests.js'
+import { lastSegmentOf, type Bytes, type PiecedBytes, type Span, type ThreadKeys } from './layout.js'
+import { readRanges, type Write } from './requests.js'
+import { findMatches, joined, offsetsIn, piecesIn, spansOf, type Match } from './spans.js'
 
 const PIECE_BYTES = 512 * 1024
 /** These change when a list grows: its length in MessagePack, and its bracket in JSON. */
 const HEAD_BYTES = 5
 const TAIL_BYTES = 1
+/** After a value with more spans, a new chain starts, so that reading takes few ranges. */
+const MOST_SPANS = 16
 
 /** The largest value of a channel that is kept without pieces. */
 export const SMALL_VALUE = 1024
 /** The same for what never grows. */
 export const SMALL_RECORD = 64 * 1024
+export const MOST_HASHED_BYTES = 16 << 20
 
-/** Where a value ends in its chain. */
-export interface ChainEnd extends Pick<PiecedBytes, 'chain' | 'length' | 'sha256'> {
-  /** The offset of the value's last piece. */
-  last_offset: number
+/** Where a chain ended when a value was stored, with the value's spans and digest. */
+export interface ChainEnd {
+  chain: string
+  length: number
+  /** The offset of the chain's last piece. */
+  last: number
+  spans: Span[]
+  sha256: string
 }
 
-/** For a value that may grow. */
-export interface Channel {
-  digests: Digests
-  before?: ChainEnd
+/** A value without its head and tail. */
+export interface Hashed {
+  middle: Uint8Array
+  digest: Digest
+  /** The sorted offsets of its pieces, as far as they are known. */
+  offsets: number[]
+}
+
+/** A value in pieces. Without `hashed`, the next value can share only all of it. */
+export interface Chained {
+  end: ChainEnd
+  hashed?: Hashed
 }
 
 export interface Stored {
   bytes: Bytes
   /** The pieces to write, with their conditions. */
   writes: Write[]
-  end?: ChainEnd
+  chained?: Chained
 }
 
 export class MissingPieces extends Error {}
 
-/** Decides how to store the data. Writes that continue the chain at `before` fail unless it still ends there. */
+/** The bytes are copied, because a serializer may reuse its buffer or hand it to the application. */
+function chainedOf(end: ChainEnd, middle: Uint8Array, digest: Digest, offsets: readonly number[]): Chained {
+  if (middle.length > MOST_HASHED_BYTES) return { end }
+  return { end, hashed: { middle: new Uint8Array(middle), digest, offsets: offsetsIn(end.spans, offsets) } }
+}
+
+/** Hashes the new value, and finds what it shares with the one before. */
+async function compare(hf: Client, middle: Uint8Array, before: Chained | undefined): Promise<[Match[], Digest]> {
+  const { hashing } = internalsOf(hf)
+  if (before === undefined) return [[], await digestOf(hashing, middle)]
+  const { end, hashed } = before
+  const size = end.spans.reduce((sum, [, from, to]) => sum + to - from, 0)
+  const [beginning, all] = [middle.subarray(0, size), [{ newAt: 0, oldAt: 0, size }]]
+  if (hashed === undefined) {
+    const start = await digestOf(hashing, beginning)
+    return [start.sha256 === end.sha256 ? all : [], await digestOf(hashing, middle, start)]
+  }
+  if (hashing?.areEqual(hashed.middle, beginning)) return [all, await digestOf(hashing, middle, hashed.digest)]
+  return [findMatches(hashed.middle, middle), await digestOf(hashing, middle)]
+}
+
+/** Decides how to store the data. Writes that continue the chain of `before` fail unless it still ends there. */
 export async function cut(
   hf: Client,
   keys: ThreadKeys,
   data: Uint8Array,
   small: number,
-  channel?: Channel,
+  before?: Chained,
 ): Promise<Stored> {
   if (data.length <= small) return { bytes: { base64: toBase64(data) }, writes: [] }
   const middle = data.subarray(HEAD_BYTES, -TAIL_BYTES)
-  const { sha256, isContinued } = channel
-    ? await channel.digests.of(middle, channel.before)
-    : { sha256: await digestOf(middle), isContinued: false }
-  const before = isContinued ? channel?.before : undefined
-  const { chain, length, last_offset } = before ?? { chain: hf.newId(), length: 0, last_offset: 0 }
-  const end = { chain, length: middle.length, sha256, last_offset }
-  const writes: Write[] = isContinued ? [{ key: keys.piece(chain, last_offset), conditions: { if_match: '*' } }] : []
-  for (let offset = length; offset < middle.length; offset += PIECE_BYTES) {
-    const value = middle.subarray(offset, offset + PIECE_BYTES)
-    writes.push({ key: keys.piece(chain, offset), value, conditions: { if_none_match: '*' } })
-    end.last_offset = offset
+  const [matches, digest] = await compare(hf, middle, before)
+  const old = before && matches.length > 0 && before.end.spans.length <= MOST_SPANS ? before : undefined
+  const chain = old?.end.chain ?? hf.newId()
+  let { length, last } = old?.end ?? { length: 0, last: 0 }
+  const writes: Write[] = old ? [{ key: keys.piece(chain, last), conditions: { if_match: '*' } }] : []
+  const [parts, offsets] = [[] as Span[], [...(old?.hashed?.offsets ?? [])]]
+  let done = 0
+  for (const match of [...(old ? matches : []), { newAt: middle.length, oldAt: 0, size: 0 }]) {
+    for (let at = done; at < match.newAt; at += PIECE_BYTES) {
+      const value = middle.subarray(at, Math.min(at + PIECE_BYTES, match.newAt))
+      last = length
+      length += value.length
+      writes.push({ key: keys.piece(chain, last), value, conditions: { if_none_match: '*' } })
+      parts.push([last, last, length])
+      offsets.push(last)
+    }
+    parts.push(...spansOf(match, old?.end.spans ?? [], offsets))
+    done = match.newAt + match.size
   }
+
+  const [spans, { sha256 }] = [joined(parts), digest]
+  const place = spans.length === 1 && middle.length === length ? { chain } : { shared: chain, spans, last }
   const [head, tail] = [toBase64(data.subarray(0, HEAD_BYTES)), toBase64(data.subarray(-TAIL_BYTES))]
-  return { bytes: { head, tail, chain, length: end.length, sha256: end.sha256 }, writes, end }
+  const chained = chainedOf({ chain, length, last, spans, sha256 }, middle, digest, offsets)
+  return { bytes: { head, tail, ...place, length, sha256 }, writes, chained }
+}
+
+const placeOf = (bytes: PiecedBytes): [chain: string, spans: Span[]] =>
+  'chain' in bytes ? [bytes.chain, [[0, 0, bytes.length]]] : [bytes.shared, bytes.spans]
+
+/** The ranges of offsets that hold the spans, in order and without overlaps. */
+function covering(spans: Span[]): [start: number, end: number][] {
+  const ranges: [number, number][] = []
+  for (const [piece, , end] of spans.sort((a, b) => a[0] - b[0])) {
+    const last = ranges.at(-1)
+    if (last !== undefined && piece <= last[1]) last[1] = Math.max(last[1], end)
+    else ranges.push([piece, end])
+  }
+  return ranges
+}
+
+interface Chain {
+  /** What the values need, and the greatest length that they know. */
+  spans: Span[]
+  length: number
+  /** What was read, in order. */
+  offsets: number[]
+  pieces: Uint8Array[]
 }
 
 /** The pieces of some values of one thread. */
 export class Pieces {
   private constructor(
+    private readonly hf: Client,
     private readonly keys: ThreadKeys,
-    private readonly chains: Map<string, Row<Uint8Array>[]>,
+    private readonly chains: Map<string, Chain>,
   ) {}
 
-  /** Reads each chain once, as far as the longest of its values needs. */
+  /** Reads the pieces of the values' spans, each of them once. */
   static async read(hf: Client, keys: ThreadKeys, wanted: readonly Bytes[]): Promise<Pieces> {
-    const lengths = new Map<string, number>()
+    const chains = new Map<string, Chain>()
     for (const bytes of wanted) {
-      if ('chain' in bytes) lengths.set(bytes.chain, Math.max(bytes.length, lengths.get(bytes.chain) ?? 0))
+      if ('base64' in bytes) continue
+      const [id, spans] = placeOf(bytes)
+      const chain = chains.get(id) ?? { spans: [], length: 0, offsets: [], pieces: [] }
+      chain.spans.push(...spans)
+      chain.length = Math.max(chain.length, bytes.length)
+      chains.set(id, chain)
     }
-    const ranges = [...lengths].map(([chain, length]) => ({
-      prefix: keys.pieces(chain),
-      before: keys.piece(chain, length),
-      bytes: 2 * length + 500 * 1024, // A page may consist of 500 tiny pieces with their rows.
-    }))
-    const rows = (await readRanges(hf, ranges)) as Row<Uint8Array>[][]
-    return new Pieces(keys, new Map([...lengths.keys()].map((chain, i) => [chain, rows[i] ?? []])))
+    const ranges = [...chains].flatMap(([id, chain]) =>
+      covering(chain.spans).map(([start, end]) => ({
+        chain,
+        prefix: keys.pieces(id),
+        after: start > 0 ? keys.piece(id, start - 1) : undefined,
+        before: keys.piece(id, end),
+        // The last piece may go on, and a page may consist of 500 tiny pieces with their rows.
+        bytes: 2 * (Math.min(end + PIECE_BYTES, chain.length) - start) + 500 * 1024,
+      })),
+    )
+    const found = await readRanges(hf, ranges)
+    for (const [i, { chain }] of ranges.entries()) {
+      for (const { key, value } of found[i] ?? []) {
+        chain.offsets.push(Number(lastSegmentOf(key)))
+        chain.pieces.push(value as Uint8Array)
+      }
+    }
+    return new Pieces(hf, keys, chains)
   }
 
   /** Throws `MissingPieces` unless the digest is right. */
-  async join(bytes: Bytes): Promise<{ data: Uint8Array; end?: ChainEnd }> {
-    if (!('chain' in bytes)) return { data: fromBase64(bytes.base64) }
-    const { chain, length } = bytes
-    const limit = this.keys.piece(chain, length)
-    const rows = (this.chains.get(chain) ?? []).filter(({ key }) => key < limit)
-    const data = concat([fromBase64(bytes.head), ...rows.map(({ value }) => value), fromBase64(bytes.tail)])
-    const last = rows.at(-1)
-    if (last === undefined || (await digestOf(data.subarray(HEAD_BYTES, -TAIL_BYTES))) !== bytes.sha256) {
+  async join(bytes: Bytes): Promise<{ data: Uint8Array; chained?: Chained }> {
+    if ('base64' in bytes) return { data: fromBase64(bytes.base64) }
+    const [[chain, spans], { length, sha256 }] = [placeOf(bytes), bytes]
+    const { offsets, pieces } = this.chains.get(chain) as Chain
+    const parts = [fromBase64(bytes.head)]
+    let at = 0
+    for (const span of spans) {
+      const [from, to] = piecesIn(span, offsets)
+      for (let i = from; i < to; i++) {
+        at = offsets[i] as number
+        parts.push((pieces[i] as Uint8Array).subarray(Math.max(span[1] - at, 0), span[2] - at))
+      }
+    }
+    const data = concat([...parts, fromBase64(bytes.tail)])
+    const middle = data.subarray(HEAD_BYTES, -TAIL_BYTES)
+    const digest = await digestOf(internalsOf(this.hf).hashing, middle)
+    if (digest.sha256 !== sha256) {
       throw new MissingPieces(`the items below ${this.keys.pieces(chain)} were changed or deleted; delete the thread`)
     }
-    return { data, end: { chain, length, sha256: bytes.sha256, last_offset: Number(lastSegmentOf(last.key)) } }
+    const last = 'last' in bytes ? bytes.last : at
+    return { data, chained: chainedOf({ chain, length, last, spans, sha256 }, middle, digest, offsets) }
   }
 }

@@ -20,7 +20,7 @@ import {
   type Value,
   type WritesRecord,
 } from './layout.js'
-import { MissingPieces, Pieces, type ChainEnd } from './pieces.js'
+import { MissingPieces, Pieces, type Chained } from './pieces.js'
 import { only, readRanges, type Range, type Row } from './requests.js'
 
 export type CheckpointRow = Row<CheckpointRecord>
@@ -29,8 +29,8 @@ export type WritesRow = Row<WritesRecord>
 export interface Loaded {
   tuple: CheckpointTuple
   writes: WritesRow[]
-  /** Of the channels whose values are in pieces. */
-  ends: Map<string, ChainEnd>
+  /** The values that are in pieces, by channel. */
+  large: Map<string, Chained>
 }
 
 /** What was read for one checkpoint besides the pieces. */
@@ -188,12 +188,12 @@ export class Reader {
     const configOf = (checkpoint_id: string) => ({
       configurable: { thread_id: this.keys.thread_id, checkpoint_ns, checkpoint_id },
     })
-    const ends = new Map<string, ChainEnd>()
+    const large = new Map<string, Chained>()
     const entries: [string, unknown][] = []
     for (const [channel, value] of values) {
-      const { data, end } = await pieces.join(value)
+      const { data, chained } = await pieces.join(value)
       entries.push([channel, await this.serde.loadsTyped(value.type, data)])
-      if (end !== undefined) ends.set(channel, end)
+      if (chained !== undefined) large.set(channel, chained)
     }
     const checkpoint = (await this.#decode(row.value.checkpoint, pieces)) as Checkpoint
     checkpoint.channel_values = Object.fromEntries(entries)
@@ -205,7 +205,7 @@ export class Reader {
       ...(parent_id === null ? {} : { parentConfig: configOf(parent_id) }),
       pendingWrites: await this.#decodeWrites(writes, pieces),
     }
-    return { tuple, writes, ends }
+    return { tuple, writes, large }
   }
 
   /** Before version 4 of checkpoints, sends were kept as writes of the parent. */

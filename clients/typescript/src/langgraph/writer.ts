@@ -15,23 +15,21 @@ import * as is from '../arguments.js'
 import type { Client } from '../client.js'
 import { concat } from '../encoding.js'
 import { InvalidArgument, PreconditionFailed } from '../errors.js'
-import { internalsOf } from '../internals.js'
 import { UNSEEN } from './breakpoints.js'
 import { attemptOf, placeOf, userOf } from './config.js'
-import { Digests } from './digests.js'
 import { segmentOf, type CheckpointRecord, type ThreadKeys, type Value, type WritesRecord } from './layout.js'
 import type { Limiter } from './limiter.js'
 import { withoutUndefinedInMessages } from './messages.js'
-import { SMALL_RECORD, SMALL_VALUE, cut, type ChainEnd, type Channel } from './pieces.js'
+import { MOST_HASHED_BYTES, SMALL_RECORD, SMALL_VALUE, cut, type ChainEnd, type Chained, type Hashed } from './pieces.js'
 import { Recent } from './recent.js'
 import { UNLESS_THERE, only, readRanges, writeAll, type Write } from './requests.js'
 
 export class Writer {
-  /** By the prefix of a channel's values. */
+  /** The parts of a channel's last value, by the prefix of its values. They change together. */
   readonly #ends: Recent<ChainEnd>
+  readonly #hashed = new Recent<Hashed>(MOST_HASHED_BYTES, ({ middle }) => middle.length)
   /** By a thread's entry. Null: the thread has no user. */
   readonly #users: Recent<string | null>
-  readonly #digests: Digests
 
   constructor(
     private readonly hf: Client,
@@ -42,19 +40,19 @@ export class Writer {
   ) {
     this.#ends = new Recent(cache_size)
     this.#users = new Recent(cache_size)
-    this.#digests = new Digests(internalsOf(hf).hashing)
   }
 
   rememberUser(keys: ThreadKeys, user_id: string | null): void {
     this.#users.set(keys.entry, user_id)
   }
 
-  /** Of the values that were read, by channel. */
-  rememberEnds(keys: ThreadKeys, ns: string, ends: Map<string, ChainEnd>): void {
-    for (const [channel, end] of ends) {
+  /** The values that were read, by channel. */
+  rememberValues(keys: ThreadKeys, ns: string, large: Map<string, Chained>): void {
+    for (const [channel, value] of large) {
       // A run may be ahead of the read, and only the end of a chain can be continued.
-      const known = this.#ends.get(keys.values(ns, channel))
-      this.#ends.set(keys.values(ns, channel), known?.chain === end.chain && known.length > end.length ? known : end)
+      const known = this.#lastValue(keys.values(ns, channel))
+      const isAhead = known?.end.chain === value.end.chain && known.end.length > value.end.length
+      this.#remember(keys.values(ns, channel), isAhead ? known : value)
     }
   }
 
@@ -88,18 +86,18 @@ export class Writer {
 
     const write = async (mayContinue: boolean): Promise<void> => {
       const writes: Write[] = [{ key: keys.entry, value: { thread_id: keys.thread_id } }]
-      const store = async ([type, data]: [string, Uint8Array], small: number, channel?: Channel) => {
-        const stored = await cut(this.hf, keys, data, small, channel)
+      const store = async ([type, data]: [string, Uint8Array], small: number, before?: Chained) => {
+        const stored = await cut(this.hf, keys, data, small, before)
         for (const piece of stored.writes) writes.push(piece)
-        return { value: { type, ...stored.bytes } as Value, end: stored.end }
+        return { value: { type, ...stored.bytes } as Value, chained: stored.chained }
       }
-      const ends = new Map<string, ChainEnd | undefined>()
+      const written = new Map<string, Chained | undefined>()
       for (const { channel, version, dump } of changed) {
         const values = keys.values(ns, channel)
-        const before = mayContinue ? this.#ends.get(values) : undefined
-        const { value, end } = await store(dump, SMALL_VALUE, { digests: this.#digests, before })
+        const before = mayContinue ? this.#lastValue(values) : undefined
+        const { value, chained } = await store(dump, SMALL_VALUE, before)
         writes.push({ key: keys.value(ns, channel, version), value })
-        ends.set(values, end)
+        written.set(values, chained)
       }
       const record: CheckpointRecord = {
         checkpoint_ns: ns,
@@ -110,7 +108,7 @@ export class Writer {
         writer: attempt?.writer,
       }
       await this.#write(config, keys, writes, [{ key: keys.checkpoint(ns, checkpoint.id), value: record }])
-      for (const [values, end] of ends) this.#ends.set(values, end)
+      for (const [values, chained] of written) this.#remember(values, chained)
     }
     await write(true).catch((error: unknown) => {
       // A chain was deleted, or another branch of the thread has continued it.
@@ -159,6 +157,16 @@ export class Writer {
       last.push({ key: keys.write(ns, id, taskId, from.index, to.index), value, conditions })
     }
     await this.#write(config, keys, first, last)
+  }
+
+  #lastValue(values: string): Chained | undefined {
+    const end = this.#ends.get(values)
+    return end && { end, hashed: this.#hashed.get(values) }
+  }
+
+  #remember(values: string, value: Chained | undefined): void {
+    this.#ends.set(values, value?.end)
+    this.#hashed.set(values, value?.hashed)
   }
 
   async #dump(value: unknown): Promise<[string, Uint8Array]> {

@@ -16,7 +16,8 @@ for (const name of Object.keys(process.env)) if (/^LANG(CHAIN|SMITH)_/.test(name
 
 const skip = needsNode(20)
 const langgraph = skip || (await import('@langchain/langgraph'))
-const { Command, MessagesAnnotation, START, StateGraph, entrypoint, interrupt } = langgraph
+const { Command, MemorySaver, MessagesAnnotation, START, StateGraph, entrypoint, interrupt } = langgraph
+const { HumanMessage, RemoveMessage } = skip || (await import('@langchain/core/messages'))
 const { HoldfastSaver } = skip || (await import('holdfast-client/langgraph'))
 const hf = skip || (await Cluster.start({ size: 1 })).client()
 
@@ -193,3 +194,39 @@ for (const seed of chosen ? [Number(chosen)] : Array.from({ length: rounds(24, 1
     await conversation.run()
   })
 }
+
+test('a trimmed thread reads as with the memory saver after edits, forks and restarts', { skip }, async () => {
+  let draws = 0
+  const draw = () => createHash('sha256').update(`${chosen} ${draws++}`).digest()
+  const below = (limit) => draw().readUInt32BE() % limit
+  const pick = (choices) => choices[below(choices.length)]
+  const message = (id) => new HumanMessage({ id, content: pick(['x', draw().toString('hex', 0, 4)]).repeat(pick([1, 80, 800])) })
+  const remove = (id) => new RemoveMessage({ id })
+  /** Adds messages, and may trim the list or change some of it. */
+  function randomEdit(ids, name) {
+    const some = ids.filter(() => below(ids.length) === 0)
+    const edits = [[], some.map(message), some.map(remove), ids.slice(below(2), -8 - below(12)).map(remove)]
+    return [...pick(edits), ...Array.from({ length: below(4) }, (_, i) => message(`${name}.${i}`))]
+  }
+  const graphOf = (saver = new HoldfastSaver(hf)) => sequence([() => ({})], saver)
+  const shown = ({ values }) => values.messages?.map(({ id, content }) => [id, content]) ?? []
+
+  const [model, workers] = [graphOf(new MemorySaver()), [graphOf(), graphOf()]]
+  const thread = { configurable: { thread_id: 'trimmed' } }
+  const history = []
+  for (let step = 0; step < rounds(60, 1000); step++) {
+    if (below(10) === 0) workers[step % 2] = graphOf()
+    const from = step === 0 ? { ours: thread, theirs: thread, wanted: [] } : below(10) === 0 ? pick(history) : history[0]
+    const update = { messages: randomEdit(from.wanted.map(([id]) => id), step) }
+    const ours = await pick(workers).updateState(from.ours, update, 'step0')
+    const theirs = await model.updateState(from.theirs, update, 'step0')
+    history.unshift({ ours, theirs, wanted: shown(await model.getState(theirs)) })
+  }
+
+  const reader = graphOf()
+  for (const { ours, wanted } of history) assert.deepEqual(shown(await reader.getState(ours)), wanted)
+  for await (const state of reader.getStateHistory(thread)) assert.deepEqual(shown(state), history.shift().wanted)
+  assert.equal(history.length, 0)
+  const rows = await hf.items.list({ prefix: 'lg-js/t/trimmed/v/', values: true }).toArray()
+  assert.ok(rows.some(({ value }) => 'spans' in value))
+})

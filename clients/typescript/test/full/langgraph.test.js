@@ -13,7 +13,7 @@ import { evaluate, excerptOf, runPage } from '../lib/page.js'
 import { DAY, suspended } from '../lib/steps.js'
 
 const MiB = 2 ** 20
-const { AIMessageChunk } = await load('@langchain/core/messages')
+const { AIMessageChunk, RemoveMessage } = await load('@langchain/core/messages')
 const { Annotation, Command, DeltaChannel, END, MessagesAnnotation, START, Send, StateGraph, interrupt } =
   await load('@langchain/langgraph')
 const { BaseCheckpointSaver, emptyCheckpoint } = await load('@langchain/langgraph-checkpoint')
@@ -100,7 +100,7 @@ test('a message that is changed in place is saved', async () => {
   for (const [config, values] of expected) assert.deepEqual(await valuesOf(new HoldfastSaver(hf), config), values)
 })
 
-test('with Web Crypto, a value continues its chain only if it has grown at its end', async () => {
+test('with Web Crypto, a value continues its chain if it shares bytes with the one before', async () => {
   const hf = await emptyClient(cluster)
   const saver = new HoldfastSaver(new WebHoldfast({ endpoints: cluster.endpoints, namespace: hf.namespace }))
   const chains = []
@@ -110,7 +110,7 @@ test('with Web Crypto, a value continues its chain only if it has grown at its e
     assert.deepEqual(await valuesOf(new HoldfastSaver(hf), config), { log })
     chains.push(await chainsOf(hf))
   }
-  assert.deepEqual(chains, [1, 1, 2, 3])
+  assert.deepEqual(chains, [1, 1, 1, 2])
 })
 
 test('a serializer may reuse its buffer for the next value', async () => {
@@ -482,7 +482,7 @@ test('the branches of a fork keep their own values', async () => {
   assert.equal((await all(graph().getStateHistory(threadOf('t')))).length, 12)
 })
 
-test('a value is written whole after an edit, a deletion, or when the cache has forgotten it', async () => {
+test('a value is written whole if it shares nothing, after a deletion, or when the cache has forgotten it', async () => {
   const hf = await emptyClient(cluster)
   const saver = new HoldfastSaver(hf, { cache_size: 2 })
   const list = ['x'.repeat(2000)]
@@ -497,11 +497,54 @@ test('a value is written whole after an edit, a deletion, or when the cache has 
   await step(1)
   await step(1, () => saver.get(first)) // Neither this read nor a value that stays the same ends the chain.
   await step(1)
-  await step(2, () => (list[1] = 'edit'))
-  await step(3, () => list.pop())
+  await step(1, () => (list[1] = 'edit'))
+  await step(1, () => list.pop())
+  await step(2, () => (list[0] = 'y'.repeat(2000)))
   await step(1, () => new HoldfastSaver(hf).deleteThread('t'))
   await step(2, () => put(saver, threadOf('a'), { list }))
   await step(5, () => put(saver, threadOf('b'), { list, other: list }))
+})
+
+test('a value shares 256 bytes or more', async () => {
+  const [a, b] = ['a'.repeat(2000), 'b'.repeat(900)]
+  for (const same of ['s'.repeat(255), 's'.repeat(256)]) {
+    for (const middles of [[same + a, same + b + b], [a + same, b + same + b]]) {
+      const hf = await emptyClient(cluster)
+      const [saver, logs] = [new HoldfastSaver(hf), middles.map((middle) => `head${middle}`)]
+      const config = await put(saver, await put(saver, threadOf('t'), { log: logs[0] }), { log: logs[1] })
+      assert.deepEqual(await valuesOf(new HoldfastSaver(hf), config), { log: logs[1] })
+      assert.equal(await chainsOf(hf), same.length < 256 ? 2 : 1)
+    }
+  }
+})
+
+test('a new chain starts after a value with 17 spans', async () => {
+  const hf = await emptyClient(cluster)
+  const saver = new HoldfastSaver(hf)
+  for (let i = 1, log = 'x'.repeat(2000); i <= 18; i++) {
+    log = log.slice(0, -300) + randomBytes(300).toString('hex') // This adds one span.
+    assert.deepEqual(await valuesOf(new HoldfastSaver(hf), await put(saver, threadOf('t'), { log })), { log })
+    assert.equal(await chainsOf(hf), i < 18 ? 1 : 2)
+  }
+})
+
+test('a trimmed thread stores each message once, and reads only its window', async () => {
+  const hf = await emptyClient(cluster)
+  const trim = ({ messages }) => ({ messages: messages.slice(0, -19).map(({ id }) => new RemoveMessage({ id })) })
+  const tool = () => ({ messages: [randomBytes(5000).toString('hex')] })
+  const builder = new StateGraph(MessagesAnnotation).addSequence({ trim, tool }).addEdge(START, 'trim')
+  const [reader, ...workers] = [0, 1, 2].map(() => builder.compile({ checkpointer: new HoldfastSaver(hf) }))
+  const states = []
+  for (let turn = 0; turn < 30; turn++) {
+    states.unshift(texts(await workers[turn % 2].invoke({ messages: ['hello'] }, threadOf('t'))))
+  }
+  const pieces = await hf.items.list({ prefix: 'lg-js/t/t/p/', limit: 500 }).toArray()
+  assert.ok(pieces.reduce((sum, { size_bytes }) => sum + size_bytes, 0) < 1.5 * 30 * 10_000)
+  const history = await all(reader.getStateHistory(threadOf('t')))
+  assert.deepEqual(history.filter(({ next }) => next.length === 0).map(({ values }) => texts(values)), states)
+
+  await hf.items.delete(pieces[0].key)
+  assert.deepEqual(texts((await reader.getState(threadOf('t'))).values), states[0])
 })
 
 test('the items are as the page describes them', async () => {

@@ -19,9 +19,12 @@ class Bytes(TypedDict, total=False):
     base64: str
     head: str
     tail: str
-    chain: str
-    length: int  # `length` and `sha256` cover only the bytes between head and tail.
-    sha256: str
+    chain: str  # If the bytes between head and tail are the whole chain.
+    shared: str  # Otherwise the chain, of which they are these spans.
+    spans: list[list[int]]
+    last: int  # With `shared`: the offset of the chain's last piece.
+    length: int  # Of the chain.
+    sha256: str  # Of the bytes between head and tail.
 
 
 class Value(Bytes):

@@ -9,7 +9,7 @@ from langgraph.checkpoint.serde.base import SerializerProtocol
 
 from ._config import Place
 from ._layout import Bytes, CheckpointRecord, ThreadKeys, Value, WritesRecord, last_segment_of
-from ._pieces import ChainEnd, MissingPieces, Pieces, read_pieces
+from ._pieces import Chained, MissingPieces, Pieces, read_pieces
 from ._plans import Plan
 from ._requests import PAGE_BYTES, Range, Row, only, read_range, read_ranges
 
@@ -43,7 +43,7 @@ class Parts:
 class Loaded:
     saved: CheckpointTuple
     writes: list[WritesRow]
-    ends: dict[str, ChainEnd]  # Each large value's end in its chain of pieces, by channel.
+    chained: dict[str, Chained]  # The values that are stored in pieces, by channel.
 
 
 @dataclass(frozen=True)
@@ -126,12 +126,12 @@ class Reader:
     def _assemble(self, parts: Parts, pieces: Pieces) -> Loaded:
         record = parts.row.value
         ns, parent_id = record["checkpoint_ns"], record["parent_id"]
-        values, ends = {}, {}
+        values, chained = {}, {}
         for channel, value in parts.values.items():
-            data, end = pieces.join(value)
+            data, large = pieces.join(value)
             values[channel] = self.serde.loads_typed((value["type"], data))
-            if end is not None:
-                ends[channel] = end
+            if large is not None:
+                chained[channel] = large
         checkpoint = self._decode(record["checkpoint"], pieces)
         checkpoint["channel_values"] = values
         saved = CheckpointTuple(
@@ -141,7 +141,7 @@ class Reader:
             None if parent_id is None else Place(self.keys, ns, parent_id).config(),
             self.decode_writes(parts.writes, pieces),
         )
-        return Loaded(saved, parts.writes, ends)
+        return Loaded(saved, parts.writes, chained)
 
     def _decode(self, value: Value, pieces: Pieces) -> Any:
         return self.serde.loads_typed((value["type"], pieces.join(value)[0]))

@@ -216,8 +216,8 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
         rows, entries = yield from read_ranges([range_of(place), only(keys.entry)])
         self._cache.users.set(keys.entry, (entries[0].user_id if entries else None) or "")
         for loaded in (yield from Reader(self.serde, keys).load(rows)):
-            for channel, end in loaded.ends.items():
-                self._cache.note_read(keys.values(place.ns, channel), end)
+            for channel, value in loaded.chained.items():
+                self._cache.note_read(keys.values(place.ns, channel), value)
             if attempt is None:
                 return loaded.saved
             is_own = rows[0].value.get("writer") == attempt.writer

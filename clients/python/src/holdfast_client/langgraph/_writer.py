@@ -19,7 +19,7 @@ from ._breakpoints import UNSEEN
 from ._cache import Cache
 from ._config import Place, attempt_of, place_of, text_of, user_of
 from ._layout import CheckpointRecord, Value, WritesRecord, segment_of
-from ._pieces import SMALL_RECORD, SMALL_VALUE, ChainEnd, cut
+from ._pieces import SMALL_RECORD, SMALL_VALUE, Chained, cut
 from ._plans import Plan, Write
 from ._requests import only, read_range, write_all
 
@@ -126,11 +126,11 @@ class Writer:
     ) -> Plan[None]:
         keys, ns = self._keys, self._place.ns
         writes = [Write(keys.entry, {"thread_id": keys.thread_id})]
-        ends: dict[str, ChainEnd | None] = {}
+        chained: dict[str, Chained | None] = {}
         for channel, (kind, data) in changed.items():
             prefix = keys.values(ns, channel)
-            before = self._cache.ends.get(prefix) if may_continue else None
-            stored, ends[prefix] = cut(keys, data, SMALL_VALUE, writes, before, self._cache.hashed)
+            before = self._cache.last_value(prefix) if may_continue else None
+            stored, chained[prefix] = cut(keys, data, SMALL_VALUE, writes, before)
             writes.append(
                 Write(keys.value(ns, channel, channels[channel]), {"type": kind, **stored})
             )
@@ -148,8 +148,8 @@ class Writer:
         if self._attempt is not None:
             record["writer"] = self._attempt.writer
         yield from self._write(writes, [Write(keys.checkpoint(ns, checkpoint_id), record)])
-        for prefix, end in ends.items():
-            self._cache.ends.set(prefix, end)
+        for prefix, value in chained.items():
+            self._cache.note_written(prefix, value)
 
     def _write(self, first: list[Write], last: list[Write]) -> Plan[None]:
         """Commits `first` and then `last`, as items of the config's user.
