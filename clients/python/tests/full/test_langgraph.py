@@ -305,7 +305,7 @@ def test_a_value_that_grows_is_hashed_once_if_the_cache_has_room(
     )
     put(saver, config, {"log": data})
     assert sum(lengths) == hashed_again
-    assert values_of(saver, T) == {"log": data}
+    assert values_of(HoldfastSaver(hf), T) == {"log": data}
     assert len({key.split("/")[4] for key in keys_of(hf, "lg-py/t/t/p/")}) == 1
 
 
@@ -465,6 +465,25 @@ def test_a_trimmed_thread_stores_each_message_once_and_reads_only_its_window(hf)
     assert reader.get_state(T).values == states[-1]
 
 
+def test_the_last_checkpoint_is_loaded_in_one_request_with_what_others_have_changed(saver, relay):
+    ours = HoldfastSaver(relay.hf)
+
+    def load(n_requests):
+        relay.take_requests()
+        assert ours.get_tuple(T) == saver.get_tuple(T)
+        assert len(relay.take_requests()) == n_requests
+
+    config = put(ours, T, {"log": "x" * 2000, "n": 1})
+    load(1)
+    saver.put_writes(config, [("n", 2)], "task")
+    load(1)
+    put(saver, config, {"log": "x" * 3000, "n": 2})
+    load(3)
+    load(1)
+    saver.delete_thread("t")
+    load(1)
+
+
 def test_a_serializer_may_encrypt(hf):
     class Cipher:
         def encrypt(self, plaintext):
@@ -525,7 +544,7 @@ def test_a_piece_that_was_changed_or_deleted_is_an_error(hf, saver):
     for damage in [lambda: hf.items.put(key, changed), lambda: hf.items.delete(key)]:
         damage()
         with pytest.raises(HoldfastError, match="changed or deleted"):
-            saver.get(T)
+            HoldfastSaver(hf).get(T)
 
 
 @pytest.mark.parametrize("reads_before", [1, 2])

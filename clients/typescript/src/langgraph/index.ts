@@ -17,6 +17,7 @@ import type { Client } from '../client.js'
 import { HoldfastError, InvalidArgument } from '../errors.js'
 import type { RunningTask } from '../run.js'
 import type { Attempt } from './attempt.js'
+import { Cache } from './cache.js'
 import { attemptOf, hasThread, placeOf, threadOf, type Place } from './config.js'
 import { CLOCKS, ThreadKeys, threadPrefixesOf, type ThreadRecord } from './layout.js'
 import { Limiter } from './limiter.js'
@@ -66,6 +67,7 @@ const checkOptions = is.object({
 export class HoldfastSaver extends BaseCheckpointSaver {
   readonly #hf: Client
   readonly #limiter = new Limiter(MOST_REQUESTS)
+  readonly #cache: Cache
   readonly #writer: Writer
 
   constructor(hf: Client, options: HoldfastSaverOptions = {}) {
@@ -73,7 +75,8 @@ export class HoldfastSaver extends BaseCheckpointSaver {
     checkOptions(options, 'options')
     super(options.serde)
     this.#hf = hf
-    this.#writer = new Writer(hf, this.#limiter, this.serde, options.serde === undefined, options.cache_size ?? 10_000)
+    this.#cache = new Cache(options.cache_size ?? 10_000)
+    this.#writer = new Writer(hf, this.#limiter, this.serde, options.serde === undefined, this.#cache)
   }
 
   /**
@@ -156,7 +159,7 @@ export class HoldfastSaver extends BaseCheckpointSaver {
     await this.#hf.items.deletePrefix(keys.checkpoints())
     await this.#hf.items.deletePrefix(keys.all)
     await this.#hf.items.delete(keys.entry)
-    this.#writer.rememberUser(keys, null)
+    this.#cache.users.set(keys.entry, null)
   }
 
   /** The threads whose ids begin with the prefix, read page by page. */
@@ -207,19 +210,12 @@ export class HoldfastSaver extends BaseCheckpointSaver {
   }
 
   async #load({ keys, ns, id }: Place, attempt: Attempt | undefined): Promise<CheckpointTuple | undefined> {
-    const reader = this.#reader(keys)
-    const [rows, entries] = await readRanges(this.#hf, [reader.rangeOf(ns, id), only(keys.entry)])
-    this.#writer.rememberUser(keys, entries?.[0]?.user_id ?? null)
-
-    for await (const { tuple, writes, large } of reader.load(rows as CheckpointRow[])) {
-      this.#writer.rememberValues(keys, ns, large)
-      if (attempt === undefined) return tuple
-      tuple.pendingWrites = attempt.rewind(writes, tuple.pendingWrites ?? [])
-      const { writer } = (rows?.[0] as CheckpointRow).value
-      if (writer === attempt.writer && tuple.checkpoint.id !== attempt.base) attempt.breakpoints.rearm(tuple)
-      return tuple
-    }
-    return undefined
+    const loaded = await this.#reader(keys).loadAt(ns, id, this.#cache)
+    if (loaded === undefined || attempt === undefined) return loaded?.tuple
+    const { row, tuple, writes } = loaded
+    tuple.pendingWrites = attempt.rewind(writes, tuple.pendingWrites ?? [])
+    if (row.value.writer === attempt.writer && tuple.checkpoint.id !== attempt.base) attempt.breakpoints.rearm(tuple)
+    return tuple
   }
 
   #reader(keys: ThreadKeys): Reader {

@@ -115,6 +115,8 @@ export async function cut(
 const placeOf = (bytes: PiecedBytes): [chain: string, spans: Span[]] =>
   'chain' in bytes ? [bytes.chain, [[0, 0, bytes.length]]] : [bytes.shared, bytes.spans]
 
+const nameOf = (chain: string, { length, sha256 }: ChainEnd | PiecedBytes): string => `${chain} ${length} ${sha256}`
+
 /** The ranges of offsets that hold the spans, in order and without overlaps. */
 function covering(spans: Span[]): [start: number, end: number][] {
   const ranges: [number, number][] = []
@@ -141,14 +143,18 @@ export class Pieces {
     private readonly hf: Client,
     private readonly keys: ThreadKeys,
     private readonly chains: Map<string, Chain>,
+    /** The values that were not read, by `nameOf`. */
+    private readonly cached: Map<string, Chained>,
   ) {}
 
-  /** Reads the pieces of the values' spans, each of them once. */
-  static async read(hf: Client, keys: ThreadKeys, wanted: readonly Bytes[]): Promise<Pieces> {
+  /** Reads the pieces of the values' spans, each of them once, except for the `known` values. */
+  static async read(hf: Client, keys: ThreadKeys, wanted: readonly Bytes[], known: Chained[] = []): Promise<Pieces> {
+    const cached = new Map(known.filter(({ hashed }) => hashed).map((one) => [nameOf(one.end.chain, one.end), one]))
     const chains = new Map<string, Chain>()
     for (const bytes of wanted) {
       if ('base64' in bytes) continue
       const [id, spans] = placeOf(bytes)
+      if (cached.has(nameOf(id, bytes))) continue
       const chain = chains.get(id) ?? { spans: [], length: 0, offsets: [], pieces: [] }
       chain.spans.push(...spans)
       chain.length = Math.max(chain.length, bytes.length)
@@ -171,15 +177,18 @@ export class Pieces {
         chain.pieces.push(value as Uint8Array)
       }
     }
-    return new Pieces(hf, keys, chains)
+    return new Pieces(hf, keys, chains, cached)
   }
 
   /** Throws `MissingPieces` unless the digest is right. */
   async join(bytes: Bytes): Promise<{ data: Uint8Array; chained?: Chained }> {
     if ('base64' in bytes) return { data: fromBase64(bytes.base64) }
     const [[chain, spans], { length, sha256 }] = [placeOf(bytes), bytes]
+    const [head, tail] = [fromBase64(bytes.head), fromBase64(bytes.tail)]
+    const known = this.cached.get(nameOf(chain, bytes))
+    if (known?.hashed) return { data: concat([head, known.hashed.middle, tail]), chained: known }
     const { offsets, pieces } = this.chains.get(chain) as Chain
-    const parts = [fromBase64(bytes.head)]
+    const parts = [head]
     let at = 0
     for (const span of spans) {
       const [from, to] = piecesIn(span, offsets)
@@ -188,7 +197,7 @@ export class Pieces {
         parts.push((pieces[i] as Uint8Array).subarray(Math.max(span[1] - at, 0), span[2] - at))
       }
     }
-    const data = concat([...parts, fromBase64(bytes.tail)])
+    const data = concat([...parts, tail])
     const middle = data.subarray(HEAD_BYTES, -TAIL_BYTES)
     const digest = await digestOf(internalsOf(this.hf).hashing, middle)
     if (digest.sha256 !== sha256) {

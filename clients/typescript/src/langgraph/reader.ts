@@ -12,6 +12,7 @@ import {
 } from '@langchain/langgraph-checkpoint'
 
 import type { Client } from '../client.js'
+import type { Cache } from './cache.js'
 import {
   justAfter,
   lastSegmentOf,
@@ -27,6 +28,7 @@ export type CheckpointRow = Row<CheckpointRecord>
 export type WritesRow = Row<WritesRecord>
 
 export interface Loaded {
+  row: CheckpointRow
   tuple: CheckpointTuple
   writes: WritesRow[]
   /** The values that are in pieces, by channel. */
@@ -38,6 +40,17 @@ interface Parts {
   row: CheckpointRow
   writes: WritesRow[]
   values: Map<string, Value>
+}
+
+const rangesOf = (parts: string[]): Range[] => parts.map((part) => (part.endsWith('/') ? { prefix: part } : only(part)))
+
+/** `found` has the rows of each of the checkpoint's parts. */
+function partsOf(row: CheckpointRow, [writes, ...found]: Row<unknown>[][]): Parts {
+  const values = new Map<string, Value>()
+  for (const [i, [channel]] of row.value.channels.entries()) {
+    for (const { value } of found[i] ?? []) values.set(channel, value as Value)
+  }
+  return { row, writes: writes as WritesRow[], values }
 }
 
 export class Reader {
@@ -66,16 +79,39 @@ export class Reader {
     return this.#decodeWrites(rows, await Pieces.read(this.hf, this.keys, data))
   }
 
+  /** Loads the checkpoint with this id, or the newest: in one request, if it is the last that the cache has seen. */
+  async loadAt(ns: string, id: string, cache: Cache): Promise<Loaded | undefined> {
+    const { keys } = this
+    const guess = id === '' ? (cache.parts.get(keys.checkpoints(ns)) ?? []) : []
+    const ranges = [this.rangeOf(ns, id), only(keys.entry), ...rangesOf(guess)]
+    const [rows, entries, ...found] = await readRanges(this.hf, ranges)
+    cache.users.set(keys.entry, entries?.[0]?.user_id ?? null)
+    const row = rows?.[0] as CheckpointRow | undefined
+    if (row === undefined) return undefined
+    const parts = this.#partKeys(row)
+    const all = parts.every((part, i) => part === guess[i]) ? [partsOf(row, found)] : await this.#readParts([row])
+    if (id === '') cache.parts.set(keys.checkpoints(ns), parts)
+    const known = row.value.channels.flatMap(([channel]) => cache.lastValue(keys.values(ns, channel)) ?? [])
+    for await (const loaded of this.#loadParts(all, known)) {
+      for (const [channel, value] of loaded.large) cache.noteRead(keys.values(ns, channel), value)
+      return loaded
+    }
+    return undefined
+  }
+
   /** Leaves out the checkpoints that are deleted meanwhile. */
   async *load(rows: readonly CheckpointRow[]): AsyncGenerator<Loaded, void> {
-    const all = await this.#readParts(rows)
+    yield* this.#loadParts(await this.#readParts(rows), [])
+  }
+
+  async *#loadParts(all: Parts[], known: Chained[]): AsyncGenerator<Loaded, void> {
     const wanted = all.flatMap(({ row: { value }, writes, values }) => [
       value.checkpoint,
       value.metadata,
       ...values.values(),
       ...writes.map((write) => write.value.data),
     ])
-    const pieces = await Pieces.read(this.hf, this.keys, wanted)
+    const pieces = await Pieces.read(this.hf, this.keys, wanted, known)
     for (const parts of all) {
       // A channel may have no stored value for good reasons, for example if it was a DeltaChannel before.
       if (parts.values.size < parts.row.value.channels.length && (await this.#isDeleted(parts.row))) continue
@@ -162,25 +198,16 @@ export class Reader {
     return writes.flat()
   }
 
+  #partKeys({ key, value }: CheckpointRow): string[] {
+    return this.keys.parts(value.checkpoint_ns, lastSegmentOf(key), value.channels)
+  }
+
   async #readParts(rows: readonly CheckpointRow[]): Promise<Parts[]> {
-    const valueKeysOf = ({ value }: CheckpointRow) =>
-      value.channels.map(
-        ([channel, version]) => [channel, this.keys.value(value.checkpoint_ns, channel, version)] as const,
-      )
-    const valueKeys = [...new Set(rows.flatMap((row) => valueKeysOf(row).map(([, key]) => key)))]
+    const each = rows.map((row) => this.#partKeys(row))
     // A deletion removes the values before the writes. So the writes are complete if the values are found after them.
-    const found = await readRanges(this.hf, [
-      ...rows.map(({ key, value }) => ({ prefix: this.keys.writes(value.checkpoint_ns, lastSegmentOf(key)) })),
-      ...valueKeys.map(only),
-    ])
-    const values = new Map(found.slice(rows.length).flatMap((one) => one.map((row) => [row.key, row.value as Value])))
-    return rows.map((row, i) => ({
-      row,
-      writes: found[i] as WritesRow[],
-      values: new Map(
-        valueKeysOf(row).flatMap(([channel, key]) => (values.has(key) ? [[channel, values.get(key) as Value]] : [])),
-      ),
-    }))
+    const parts = [...each.flatMap((one) => one.slice(0, 1)), ...new Set(each.flatMap((one) => one.slice(1)))]
+    const found = new Map((await readRanges(this.hf, rangesOf(parts))).map((items, i) => [parts[i], items]))
+    return rows.map((row, i) => partsOf(row, each[i]?.map((part) => found.get(part) ?? []) ?? []))
   }
 
   async #assemble({ row, writes, values }: Parts, pieces: Pieces): Promise<Loaded> {
@@ -205,7 +232,7 @@ export class Reader {
       ...(parent_id === null ? {} : { parentConfig: configOf(parent_id) }),
       pendingWrites: await this.#decodeWrites(writes, pieces),
     }
-    return { tuple, writes, large }
+    return { row, tuple, writes, large }
   }
 
   /** Before version 4 of checkpoints, sends were kept as writes of the parent. */

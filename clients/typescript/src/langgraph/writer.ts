@@ -16,45 +16,22 @@ import type { Client } from '../client.js'
 import { concat } from '../encoding.js'
 import { InvalidArgument, PreconditionFailed } from '../errors.js'
 import { UNSEEN } from './breakpoints.js'
+import type { Cache } from './cache.js'
 import { attemptOf, placeOf, userOf } from './config.js'
 import { segmentOf, type CheckpointRecord, type ThreadKeys, type Value, type WritesRecord } from './layout.js'
 import type { Limiter } from './limiter.js'
 import { withoutUndefinedInMessages } from './messages.js'
-import { MOST_HASHED_BYTES, SMALL_RECORD, SMALL_VALUE, cut, type ChainEnd, type Chained, type Hashed } from './pieces.js'
-import { Recent } from './recent.js'
+import { SMALL_RECORD, SMALL_VALUE, cut, type Chained } from './pieces.js'
 import { UNLESS_THERE, only, readRanges, writeAll, type Write } from './requests.js'
 
 export class Writer {
-  /** The parts of a channel's last value, by the prefix of its values. They change together. */
-  readonly #ends: Recent<ChainEnd>
-  readonly #hashed = new Recent<Hashed>(MOST_HASHED_BYTES, ({ middle }) => middle.length)
-  /** By a thread's entry. Null: the thread has no user. */
-  readonly #users: Recent<string | null>
-
   constructor(
     private readonly hf: Client,
     private readonly limiter: Limiter,
     private readonly serde: SerializerProtocol,
     private readonly isJsonPlus: boolean,
-    cache_size: number,
-  ) {
-    this.#ends = new Recent(cache_size)
-    this.#users = new Recent(cache_size)
-  }
-
-  rememberUser(keys: ThreadKeys, user_id: string | null): void {
-    this.#users.set(keys.entry, user_id)
-  }
-
-  /** The values that were read, by channel. */
-  rememberValues(keys: ThreadKeys, ns: string, large: Map<string, Chained>): void {
-    for (const [channel, value] of large) {
-      // A run may be ahead of the read, and only the end of a chain can be continued.
-      const known = this.#lastValue(keys.values(ns, channel))
-      const isAhead = known?.end.chain === value.end.chain && known.end.length > value.end.length
-      this.#remember(keys.values(ns, channel), isAhead ? known : value)
-    }
-  }
+    private readonly cache: Cache,
+  ) {}
 
   async put(
     config: RunnableConfig,
@@ -94,7 +71,7 @@ export class Writer {
       const written = new Map<string, Chained | undefined>()
       for (const { channel, version, dump } of changed) {
         const values = keys.values(ns, channel)
-        const before = mayContinue ? this.#lastValue(values) : undefined
+        const before = mayContinue ? this.cache.lastValue(values) : undefined
         const { value, chained } = await store(dump, SMALL_VALUE, before)
         writes.push({ key: keys.value(ns, channel, version), value })
         written.set(values, chained)
@@ -108,7 +85,8 @@ export class Writer {
         writer: attempt?.writer,
       }
       await this.#write(config, keys, writes, [{ key: keys.checkpoint(ns, checkpoint.id), value: record }])
-      for (const [values, chained] of written) this.#remember(values, chained)
+      for (const [values, chained] of written) this.cache.noteWritten(values, chained)
+      this.cache.parts.set(keys.checkpoints(ns), keys.parts(ns, checkpoint.id, channels))
     }
     await write(true).catch((error: unknown) => {
       // A chain was deleted, or another branch of the thread has continued it.
@@ -159,16 +137,6 @@ export class Writer {
     await this.#write(config, keys, first, last)
   }
 
-  #lastValue(values: string): Chained | undefined {
-    const end = this.#ends.get(values)
-    return end && { end, hashed: this.#hashed.get(values) }
-  }
-
-  #remember(values: string, value: Chained | undefined): void {
-    this.#ends.set(values, value?.end)
-    this.#hashed.set(values, value?.hashed)
-  }
-
   async #dump(value: unknown): Promise<[string, Uint8Array]> {
     const [type, data] = await this.serde.dumpsTyped(value)
     if (data === value) return [type, new Uint8Array(data)] // The digest must be that of the bytes that are sent.
@@ -178,9 +146,9 @@ export class Writer {
   /** A config without a user, such as that of a snapshot, writes for the user that the thread has. */
   async #write(config: RunnableConfig, keys: ThreadKeys, first: Write[], last: Write[]): Promise<void> {
     await this.limiter.run(keys.entry, async () => {
-      let user_id = userOf(config) ?? this.#users.get(keys.entry)
+      let user_id = userOf(config) ?? this.cache.users.get(keys.entry)
       if (user_id === undefined) user_id = (await readRanges(this.hf, [only(keys.entry)]))[0]?.[0]?.user_id ?? null
-      this.#users.set(keys.entry, user_id)
+      this.cache.users.set(keys.entry, user_id)
       const { client = this.hf, unstored = [] } = attemptOf(config) ?? {}
       await writeAll(client, user_id ?? undefined, [...unstored, ...first], last)
       unstored.length = 0

@@ -547,6 +547,25 @@ test('a trimmed thread stores each message once, and reads only its window', asy
   assert.deepEqual(texts((await reader.getState(threadOf('t'))).values), states[0])
 })
 
+test('the last checkpoint is loaded in one request, with what others have changed', async () => {
+  const { hf, takeRequests } = await measuredClient()
+  const [ours, other, thread] = [new HoldfastSaver(hf), new HoldfastSaver(hf), threadOf('t')]
+  async function loadIn(n_requests) {
+    const wanted = await new HoldfastSaver(hf).getTuple(thread)
+    takeRequests()
+    assert.deepEqual([await ours.getTuple(thread), takeRequests().length], [wanted, n_requests])
+  }
+  const config = await put(ours, thread, { log: 'x'.repeat(2000), n: 1 })
+  await loadIn(1)
+  await other.putWrites(config, [['n', 2]], 'task')
+  await loadIn(1)
+  await put(other, config, { log: 'x'.repeat(3000), n: 2 })
+  await loadIn(3)
+  await loadIn(1)
+  await other.deleteThread('t')
+  await loadIn(1)
+})
+
 test('the items are as the page describes them', async () => {
   const hf = await emptyClient(cluster)
   const saver = new HoldfastSaver(hf)
@@ -598,9 +617,9 @@ test('a piece that was changed or deleted is an error', async () => {
   await put(saver, threadOf('t'), { text: 'x'.repeat(2000) })
   const [key] = await keysOf(hf, 'lg-js/t/t/p/')
   await hf.items.put(key, (await hf.items.get(key)).value.fill(0x79, 9, 10))
-  await assert.rejects(saver.get(threadOf('t')), /changed or deleted/)
+  await assert.rejects(new HoldfastSaver(hf).get(threadOf('t')), /changed or deleted/)
   await hf.items.delete(key)
-  await assert.rejects(saver.get(threadOf('t')), /changed or deleted/)
+  await assert.rejects(new HoldfastSaver(hf).get(threadOf('t')), /changed or deleted/)
 })
 
 test('a thread that is deleted while it is read is absent', async () => {

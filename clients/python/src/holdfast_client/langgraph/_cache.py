@@ -11,6 +11,8 @@ class Cache:
         # Both map a channel's key prefix to a part of its last value. They change together.
         self._ends = Recent[ChainEnd](size)
         self._hashed = Recent[Hashed](MOST_HASHED_BYTES, lambda hashed: len(hashed.middle))
+        # Maps the key prefix of a namespace's checkpoints to the parts of the last one seen.
+        self.parts = Recent[list[str]](size)
         # Maps the key of a LangGraph thread's entry to its user id, or to "" if it has no user.
         self.users = Recent[str](size)
 

@@ -1,6 +1,7 @@
 """The keys and values of the checkpointer's items. docs/langgraph.md describes them."""
 
 import hashlib
+from collections.abc import Iterable
 from functools import lru_cache
 from typing import NotRequired, TypedDict
 
@@ -135,6 +136,10 @@ class ThreadKeys:
 
     def write(self, ns: str, checkpoint_id: str, task_id: str, first: int, last: int) -> str:
         return f"{self.writes(ns, checkpoint_id)}{segment_of(task_id)}/{first}_{last}"
+
+    def parts(self, ns: str, checkpoint_id: str, channels: Iterable[tuple[str, str]]) -> list[str]:
+        """The prefix of a checkpoint's writes, and the keys of its channels' values."""
+        return [self.writes(ns, checkpoint_id), *(self.value(ns, *each) for each in channels)]
 
     def pieces(self, chain: str) -> str:
         return f"{self.all}p/{chain}/"

@@ -137,26 +137,34 @@ def _place_of(stored: Bytes) -> tuple[str, list[Span]]:
     return stored["shared"], [Span(*span) for span in stored["spans"]]
 
 
+def _name_of(stored: Bytes) -> tuple[str, int, str]:
+    return _place_of(stored)[0], stored["length"], stored["sha256"]
+
+
 @dataclass(frozen=True)
 class Pieces:
     """The pieces that were read from one LangGraph thread."""
 
     keys: ThreadKeys
     chains: dict[str, tuple[list[int], list[bytes]]]  # The sorted offsets, and their pieces.
+    cached: dict[tuple[str, int, str], Chained]  # The values that were not read, by `_name_of`.
 
     def join(self, stored: Bytes) -> tuple[bytes, Chained | None]:
         """Reassembles a value. Raises `MissingPieces` if its digest does not match."""
         if "base64" in stored:
             return b64decode(stored["base64"]), None
+        head, tail = b64decode(stored["head"]), b64decode(stored["tail"])
+        if (known := self.cached.get(_name_of(stored))) and known.hashed:
+            return b"".join([head, known.hashed.middle, tail]), known
         chain, spans = _place_of(stored)
         offsets, pieces = self.chains[chain]
-        parts, used = [b64decode(stored["head"])], set[int]()
+        parts, used = [head], set[int]()
         for span in spans:
             held = pieces_in(span, offsets)
             used.update(offsets[held])
             for at, piece in zip(offsets[held], pieces[held], strict=True):
                 parts.append(piece[max(span.start - at, 0) : span.end - at])
-        data = b"".join([*parts, b64decode(stored["tail"])])
+        data = b"".join([*parts, tail])
         middle = memoryview(data)[HEAD_BYTES:-TAIL_BYTES]
         state = hashlib.sha256(middle)
         if state.hexdigest() != stored["sha256"]:
@@ -169,12 +177,15 @@ class Pieces:
         return data, Chained(end, Hashed(middle, state, sorted(used)))
 
 
-def read_pieces(keys: ThreadKeys, wanted: Iterable[Bytes]) -> Plan[Pieces]:
-    """Reads the pieces of the values' spans, each of them once."""
+def read_pieces(
+    keys: ThreadKeys, wanted: Iterable[Bytes], known: Iterable[Chained] = ()
+) -> Plan[Pieces]:
+    """Reads the pieces of the values' spans, each of them once, except for the `known` values."""
+    cached = {(one.end.chain, one.end.length, one.end.sha256): one for one in known if one.hashed}
     needed = []
     lengths: dict[str, int] = {}
     for stored in wanted:
-        if "base64" not in stored:
+        if "base64" not in stored and _name_of(stored) not in cached:
             chain, spans = _place_of(stored)
             needed += [(chain, span.piece, span.end) for span in spans]
             lengths[chain] = max(stored["length"], lengths.get(chain, 0))
@@ -192,7 +203,7 @@ def read_pieces(keys: ThreadKeys, wanted: Iterable[Bytes]) -> Plan[Pieces]:
         return Range(keys.pieces(chain), after, keys.piece(chain, end), most_bytes=most_bytes)
 
     found = yield from read_ranges([range_of(*each) for each in merged])
-    pieces = Pieces(keys, {chain: ([], []) for chain in lengths})
+    pieces = Pieces(keys, {chain: ([], []) for chain in lengths}, cached)
     for (chain, _, _), rows in zip(merged, found, strict=True):
         offsets, values = pieces.chains[chain]
         offsets += [int(last_segment_of(row.key)) for row in rows]

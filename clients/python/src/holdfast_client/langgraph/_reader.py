@@ -1,12 +1,13 @@
 """Turns the items of one thread into checkpoints."""
 
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 from langgraph.checkpoint.base import CheckpointTuple, PendingWrite
 from langgraph.checkpoint.serde.base import SerializerProtocol
 
+from ._cache import Cache
 from ._config import Place
 from ._layout import Bytes, CheckpointRecord, ThreadKeys, Value, WritesRecord, last_segment_of
 from ._pieces import Chained, MissingPieces, Pieces, read_pieces
@@ -22,6 +23,10 @@ def range_of(place: Place) -> Range:
     if place.checkpoint_id:
         return only(place.keys.checkpoint(place.ns, place.checkpoint_id), PAGE_BYTES)
     return Range(place.keys.checkpoints(place.ns), order="desc", page_rows=1, is_one_page=True)
+
+
+def _ranges_of(parts: Sequence[str]) -> list[Range]:
+    return [Range(part) if part.endswith("/") else only(part) for part in parts]
 
 
 @dataclass(frozen=True)
@@ -44,6 +49,7 @@ class Loaded:
     saved: CheckpointTuple
     writes: list[WritesRow]
     chained: dict[str, Chained]  # The values that are stored in pieces, by channel.
+    row: CheckpointRow
 
 
 @dataclass(frozen=True)
@@ -51,11 +57,36 @@ class Reader:
     serde: SerializerProtocol
     keys: ThreadKeys
 
+    def load_at(self, place: Place, cache: Cache) -> Plan[Loaded | None]:
+        """Loads one checkpoint, in one request if it is the last one that the cache has seen."""
+        keys, ns = self.keys, place.ns
+        guess = (not place.checkpoint_id and cache.parts.get(keys.checkpoints(ns))) or []
+        ranges = [range_of(place), only(keys.entry), *_ranges_of(guess)]
+        rows, entries, *found = yield from read_ranges(ranges)
+        cache.users.set(keys.entry, (entries[0].user_id if entries else None) or "")
+        if not rows:
+            return None
+        parts = self._part_keys(rows[0])
+        if parts == guess:
+            all_parts = [self._parts_of(rows[0], dict(zip(guess, found, strict=True)))]
+        else:
+            all_parts = yield from self._read_parts(rows)
+        if not place.checkpoint_id:
+            cache.parts.set(keys.checkpoints(ns), parts)
+        known = (cache.last_value(keys.values(ns, channel)) for channel in all_parts[0].values)
+        for loaded in (yield from self._load_parts(all_parts, filter(None, known))):
+            for channel, value in loaded.chained.items():
+                cache.note_read(keys.values(ns, channel), value)
+            return loaded
+        return None
+
     def load(self, rows: Sequence[CheckpointRow]) -> Plan[list[Loaded]]:
         """Loads the checkpoints, and omits those that are deleted concurrently."""
-        all_parts = yield from self._read_parts(rows)
+        return (yield from self._load_parts((yield from self._read_parts(rows)), ()))
+
+    def _load_parts(self, all_parts: list[Parts], known: Iterable[Chained]) -> Plan[list[Loaded]]:
         wanted = [stored for parts in all_parts for stored in parts.all_bytes()]
-        pieces = yield from read_pieces(self.keys, wanted)
+        pieces = yield from read_pieces(self.keys, wanted, known)
         loaded = []
         for parts in all_parts:
             # If values are missing, check whether the checkpoint was deleted. They can also be
@@ -107,21 +138,24 @@ class Reader:
                 found[record["task_path"], task_id, index] = task_id, channel, value
         return [found[order] for order in sorted(found)]
 
+    def _part_keys(self, row: CheckpointRow) -> list[str]:
+        record = row.value
+        return self.keys.parts(
+            record["checkpoint_ns"], last_segment_of(row.key), record["channels"]
+        )
+
+    def _parts_of(self, row: CheckpointRow, found: dict[str, list[Row[Any]]]) -> Parts:
+        writes, *values = (found[part] for part in self._part_keys(row))
+        channels = zip(row.value["channels"], values, strict=True)
+        return Parts(row, writes, {name: one[0].value for (name, _), one in channels if one})
+
     def _read_parts(self, rows: Sequence[CheckpointRow]) -> Plan[list[Parts]]:
-        writes, value_keys = [], []
-        for row in rows:
-            ns, channels = row.value["checkpoint_ns"], row.value["channels"]
-            writes.append(Range(self.keys.writes(ns, last_segment_of(row.key))))
-            value_keys.append({name: self.keys.value(ns, name, at) for name, at in channels})
-        distinct = sorted({key for keys in value_keys for key in keys.values()})
+        each = [self._part_keys(row) for row in rows]
         # Deleting a thread removes its values before its writes. So read the writes first: they are
         # complete if the values still exist afterwards.
-        found = yield from read_ranges([*writes, *map(only, distinct)])
-        values = {row.key: row.value for one in found[len(rows) :] for row in one}
-        return [
-            Parts(row, found[i], {c: values[k] for c, k in value_keys[i].items() if k in values})
-            for i, row in enumerate(rows)
-        ]
+        parts = [one[0] for one in each] + sorted({key for one in each for key in one[1:]})
+        found = dict(zip(parts, (yield from read_ranges(_ranges_of(parts))), strict=True))
+        return [self._parts_of(row, found) for row in rows]
 
     def _assemble(self, parts: Parts, pieces: Pieces) -> Loaded:
         record = parts.row.value
@@ -141,7 +175,7 @@ class Reader:
             None if parent_id is None else Place(self.keys, ns, parent_id).config(),
             self.decode_writes(parts.writes, pieces),
         )
-        return Loaded(saved, parts.writes, chained)
+        return Loaded(saved, parts.writes, chained, parts.row)
 
     def _decode(self, value: Value, pieces: Pieces) -> Any:
         return self.serde.loads_typed((value["type"], pieces.join(value)[0]))

@@ -25,8 +25,7 @@ from ._layout import ThreadKeys
 from ._limiter import Limiter
 from ._plans import Plan, aiterate, arun, iterate, run
 from ._prepare import prepare
-from ._reader import Reader, range_of
-from ._requests import only, read_ranges
+from ._reader import Reader
 from ._select import Selection
 from ._threads import Thread, delete_idle, delete_thread, list_threads
 from ._writer import Writer
@@ -212,17 +211,13 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
 
     def _load(self, config: RunnableConfig) -> Plan[CheckpointTuple | None]:
         place, attempt = place_of(config), attempt_of(config)
-        keys = place.keys
-        rows, entries = yield from read_ranges([range_of(place), only(keys.entry)])
-        self._cache.users.set(keys.entry, (entries[0].user_id if entries else None) or "")
-        for loaded in (yield from Reader(self.serde, keys).load(rows)):
-            for channel, value in loaded.chained.items():
-                self._cache.note_read(keys.values(place.ns, channel), value)
-            if attempt is None:
-                return loaded.saved
-            is_own = rows[0].value.get("writer") == attempt.writer
-            if is_own and loaded.saved.checkpoint["id"] != attempt.base:
-                attempt.breakpoints.rearm(loaded.saved)
-            writes = attempt.rewind(loaded.writes, loaded.saved.pending_writes or [])
-            return loaded.saved._replace(pending_writes=writes)
-        return None
+        loaded = yield from Reader(self.serde, place.keys).load_at(place, self._cache)
+        if loaded is None:
+            return None
+        if attempt is None:
+            return loaded.saved
+        is_own = loaded.row.value.get("writer") == attempt.writer
+        if is_own and loaded.saved.checkpoint["id"] != attempt.base:
+            attempt.breakpoints.rearm(loaded.saved)
+        writes = attempt.rewind(loaded.writes, loaded.saved.pending_writes or [])
+        return loaded.saved._replace(pending_writes=writes)

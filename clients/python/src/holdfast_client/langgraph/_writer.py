@@ -148,6 +148,7 @@ class Writer:
         if self._attempt is not None:
             record["writer"] = self._attempt.writer
         yield from self._write(writes, [Write(keys.checkpoint(ns, checkpoint_id), record)])
+        self._cache.parts.set(keys.checkpoints(ns), keys.parts(ns, checkpoint_id, channels.items()))
         for prefix, value in chained.items():
             self._cache.note_written(prefix, value)
 
