@@ -31,7 +31,7 @@ export interface ItemFilters extends ListOptions {
 
 export interface ItemSearch extends ReadOptions {
   prefix: string
-  /** The top-level member of each value that holds its vector. Without this and `vector`, the newest items are found. */
+  /** The top-level member of each value that holds its vector. Omit it and `vector` to find the newest items. */
   field?: string
   vector?: Vector
   filter?: object

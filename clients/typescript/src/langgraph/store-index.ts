@@ -100,7 +100,8 @@ export class StoreIndex {
     is.integer(0, MOST_ROWS)(offset + limit, 'offset + limit')
     if (limit === 0) return []
     const vector = this.#checked(await this.config.embeddings.embedQuery(query))
-    const search = { prefix, field: this.#field, vector, filter: itemFilterOf(pattern), limit: offset + limit, ...CURRENT }
+    const filter = itemFilterOf(pattern)
+    const search = { prefix, field: this.#field, vector, filter, limit: offset + limit, ...CURRENT }
     const { items, skipped } = await this.hf.items.search(search)
     if (skipped > 0 && !this.#hasWarned) {
       this.#hasWarned = true

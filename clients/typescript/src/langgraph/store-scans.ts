@@ -6,7 +6,15 @@ import type { Client } from '../client.js'
 import { HoldfastError } from '../errors.js'
 import { compareText, compileFilter } from './filter.js'
 import { CURRENT } from './requests.js'
-import { behindSiblingsOf, checkLabels, itemFilterOf, labelsOf, memoryOf, prefixOf, siblingsOf } from './store-layout.js'
+import {
+  behindSiblingsOf,
+  checkLabels,
+  itemFilterOf,
+  labelsOf,
+  memoryOf,
+  prefixOf,
+  siblingsOf,
+} from './store-layout.js'
 
 const PAGE_ROWS = 500
 
@@ -25,7 +33,8 @@ export async function search(hf: Client, operation: SearchOperation): Promise<It
   const [start, end] = windowOf(operation.offset ?? 0, operation.limit ?? 10)
   if (end > 0 && end <= PAGE_ROWS) {
     try {
-      const { items } = await hf.items.search({ prefix, filter: itemFilterOf(operation.filter), limit: end, ...CURRENT })
+      const filter = itemFilterOf(operation.filter)
+      const { items } = await hf.items.search({ prefix, filter, limit: end, ...CURRENT })
       return items.slice(start).map(memoryOf)
     } catch (error) {
       // A scan has none of the limits of the node's search.

@@ -200,7 +200,8 @@ test('a trimmed thread reads as with the memory saver after edits, forks and res
   const draw = () => createHash('sha256').update(`${chosen} ${draws++}`).digest()
   const below = (limit) => draw().readUInt32BE() % limit
   const pick = (choices) => choices[below(choices.length)]
-  const message = (id) => new HumanMessage({ id, content: pick(['x', draw().toString('hex', 0, 4)]).repeat(pick([1, 80, 800])) })
+  const text = () => pick(['x', draw().toString('hex', 0, 4)]).repeat(pick([1, 80, 800]))
+  const message = (id) => new HumanMessage({ id, content: text() })
   const remove = (id) => new RemoveMessage({ id })
   /** Adds messages, and may trim the list or change some of it. */
   function randomEdit(ids, name) {
@@ -216,7 +217,7 @@ test('a trimmed thread reads as with the memory saver after edits, forks and res
   const history = []
   for (let step = 0; step < rounds(60, 1000); step++) {
     if (below(10) === 0) workers[step % 2] = graphOf()
-    const from = step === 0 ? { ours: thread, theirs: thread, wanted: [] } : below(10) === 0 ? pick(history) : history[0]
+    const from = history[step > 0 && below(10) === 0 ? below(step) : 0] ?? { ours: thread, theirs: thread, wanted: [] }
     const update = { messages: randomEdit(from.wanted.map(([id]) => id), step) }
     const ours = await pick(workers).updateState(from.ours, update, 'step0')
     const theirs = await model.updateState(from.theirs, update, 'step0')

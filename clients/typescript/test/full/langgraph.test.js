@@ -482,7 +482,7 @@ test('the branches of a fork keep their own values', async () => {
   assert.equal((await all(graph().getStateHistory(threadOf('t')))).length, 12)
 })
 
-test('a value is written whole if it shares nothing, after a deletion, or when the cache has forgotten it', async () => {
+test('a value is written whole if it shares nothing, after a deletion, or when it is forgotten', async () => {
   const hf = await emptyClient(cluster)
   const saver = new HoldfastSaver(hf, { cache_size: 2 })
   const list = ['x'.repeat(2000)]
