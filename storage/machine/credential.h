@@ -14,4 +14,11 @@
 MUST_USE enum status credential_revision(struct txn *txn, const struct credential *credential,
                                          uint64_t now_ms, uint64_t *revision);
 
+/* Set *@is_current to whether the token or the issuers of @command are as its node saw them.
+ * *@confirmed remembers the last credential that was, and borrows from its command; zero it before
+ * each entry. Errors are those of the store. */
+MUST_USE enum status credential_check(struct txn *txn, const struct command *command,
+                                      uint64_t now_ms, struct credential *confirmed,
+                                      bool *is_current);
+
 #endif
