@@ -572,3 +572,14 @@ size_t catalog_last_verified(const struct catalog *catalog)
     }
     return found;
 }
+
+static void collect_base(void *data, const char *base)
+{
+    buffer_append(data, base, strlen(base) + 1);
+}
+
+enum status catalog_collect_bases(struct repository *repository, struct buffer *bases,
+                                  struct error *error)
+{
+    return catalog_bases(repository, collect_base, bases, error);
+}

@@ -131,5 +131,8 @@ size_t catalog_find_full(const struct catalog *catalog, uint64_t index, uint64_t
 typedef void (*catalog_base_cb)(void *data, const char *base);
 MUST_USE enum status catalog_bases(struct repository *repository, catalog_base_cb cb, void *data,
                                    struct error *error);
+/* The same, appended to @bases. Each is terminated by a NUL. */
+MUST_USE enum status catalog_collect_bases(struct repository *repository, struct buffer *bases,
+                                           struct error *error);
 
 #endif

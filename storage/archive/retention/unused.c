@@ -11,17 +11,7 @@ struct search {
     const struct unused_options *options;
     struct repository *repository;
     struct master_keys *keys;
-    struct buffer bases; /* The names of the unused chains, each terminated by a NUL. */
 };
-
-static void on_base(void *data, const char *base)
-{
-    struct search *search = data;
-
-    if (strcmp(base, search->options->used_base) != 0) {
-        buffer_append(&search->bases, base, strlen(base) + 1);
-    }
-}
 
 /* Return when a backup was last added to or removed from the chain, from directory mtimes. */
 static uint64_t modified_ms(const char *directory, const char *base)
@@ -74,25 +64,30 @@ enum status unused_find_oldest(const struct unused_options *options, struct unus
     const struct repository_options opening = {
         .url = url, .data = options->data, .is_canceled = options->is_canceled};
     struct search search = {.options = options};
+    struct buffer bases = BUFFER_EMPTY;
     enum status status = repository_open(&opening, &search.repository, error);
 
     *oldest = (struct unused_chain){.last_time_ms = UINT64_MAX};
     if (status == STATUS_OK) {
-        status = catalog_bases(search.repository, on_base, &search, error);
+        status = catalog_collect_bases(search.repository, &bases, error);
     }
-    if (status == STATUS_OK && search.bases.size > 0 && options->key_file != NULL) {
-        status = master_keys_open(options->key_file, &search.keys, error);
-    }
-    for (size_t at = 0; status == STATUS_OK && at < search.bases.size;) {
-        const char *base = (const char *)search.bases.data + at;
+    for (size_t at = 0; status == STATUS_OK && at < bases.size;) {
+        const char *base = (const char *)bases.data + at;
         struct unused_chain chain;
 
-        if (describe(&search, base, &chain) && chain.last_time_ms < oldest->last_time_ms) {
+        at += strlen(base) + 1;
+        if (strcmp(base, options->used_base) == 0) {
+            continue;
+        }
+        if (search.keys == NULL && options->key_file != NULL) {
+            status = master_keys_open(options->key_file, &search.keys, error);
+        }
+        if (status == STATUS_OK && describe(&search, base, &chain) &&
+            chain.last_time_ms < oldest->last_time_ms) {
             *oldest = chain;
         }
-        at += strlen(base) + 1;
     }
-    buffer_close(&search.bases);
+    buffer_close(&bases);
     master_keys_close(search.keys);
     repository_close(search.repository);
     free(url);
