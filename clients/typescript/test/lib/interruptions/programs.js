@@ -24,7 +24,8 @@ const aiFiles = (page, name) => ({
     import { createOpenAI } from '@ai-sdk/openai'
     import { tool } from 'ai'
     import { z } from 'zod'
-    const paying = (name) => tool({ inputSchema: z.object({}), needsApproval: name === 'pay', execute: fixtures.paying(name) })
+    const paying = (name) =>
+      tool({ inputSchema: z.object({}), needsApproval: name === 'pay', execute: fixtures.paying(name) })
     export const model = createOpenAI(fixtures.modelSettings()).chat('mock')
     export const tools = { charge: paying('charge'), pay: paying('pay') }`),
 })
@@ -59,7 +60,8 @@ const graphFiles = (page, options) => ({
         return {}
       }
       const nodes = { charge: paying(fixtures.paying('charge')), callModel, pay: paying(fixtures.paying('pay')) }
-      const graph = new StateGraph(MessagesAnnotation).addSequence(nodes).addEdge(START, 'charge').compile({ checkpointer: saver, ${options} })`,
+      const graph = new StateGraph(MessagesAnnotation).addSequence(nodes).addEdge(START, 'charge')
+        .compile({ checkpointer: saver, ${options} })`,
   }),
 })
 const pythonGraphFiles = (page, options) =>
@@ -72,7 +74,8 @@ const pythonGraphFiles = (page, options) =>
               if [each for each in state["messages"] if each.type == "human"][-1].content == "${QUESTION}":
                   await pay()
           return name, node
-      builder = StateGraph(MessagesState).add_sequence([paying("charge"), reply, paying("pay")]).add_edge(START, "charge")
+      builder = StateGraph(MessagesState).add_sequence([paying("charge"), reply, paying("pay")])
+      builder.add_edge(START, "charge")
       assistant = builder.compile(checkpointer=saver, ${options})`,
   })
 const AT_BREAKPOINT = { paid: ['charge'], guarded: ['pay'] }
@@ -85,7 +88,8 @@ const agentsFiles = (page, needsApproval, last) => ({
       setTracingDisabled(true)
       const paying = (name, needsApproval) =>
         tool({ name, description: 'Pays.', parameters: z.object({}), needsApproval, execute: fixtures.paying(name) })
-      const agent = new Agent({ name: 'a', model: fixtures.agentsModel(Usage), tools: [paying('charge'), paying('pay', ${needsApproval})] })`,
+      const tools = [paying('charge'), paying('pay', ${needsApproval})]
+      const agent = new Agent({ name: 'a', model: fixtures.agentsModel(Usage), tools })`,
     last,
   }),
 })
@@ -96,7 +100,8 @@ const pythonAgentsFiles = (page, needsApproval, last) =>
       agents.set_tracing_disabled(True)
       paying = lambda name, **options: agents.function_tool(fixtures.paying_async(name), **options)
       _model = agents.OpenAIChatCompletionsModel("mock", fixtures.client())
-      agent = agents.Agent("a", model=_model, tools=[paying("charge"), paying("pay", needs_approval=${needsApproval})])`,
+      _tools = [paying("charge"), paying("pay", needs_approval=${needsApproval})]
+      agent = agents.Agent("a", model=_model, tools=_tools)`,
     last,
   })
 
@@ -272,8 +277,9 @@ export const PROGRAMS = {
     User: EventUser,
     files: (page) => ({
       'main.js': javascript(blocksOf(page, 'ts', /\.worker\b/), {
-        given:
-          "import { Holdfast, flagOutage } from 'holdfast-client'\nconst [hf, model] = [new Holdfast(), fixtures.streamingModel()]",
+        given: `
+          import { Holdfast, flagOutage } from 'holdfast-client'
+          const [hf, model] = [new Holdfast(), fixtures.streamingModel()]`,
       }),
     }),
   },
