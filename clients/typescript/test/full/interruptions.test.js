@@ -255,7 +255,7 @@ async function outlast(t, program) {
   t.diagnostic(`${t.name}: ${counts.get(503) ?? 0} calls were refused, and ${counts.get('cut') ?? 0} were cut`)
 }
 
-describe('the table of interruptions', { concurrency: OUTAGE_MS > 0 || 6 }, () => {
+describe('the table of interruptions', { concurrency: OUTAGE_MS > 0 || 4 }, () => {
   for (const [number, [name, program]] of selected(PROGRAMS, env.PROGRAMS).entries()) {
     test(name, { concurrency: 1 }, (t) => (OUTAGE_MS > 0 ? outlast(t, program) : runRow(t, program, number)))
   }

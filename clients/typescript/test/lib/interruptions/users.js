@@ -9,6 +9,8 @@ import { chatHandler } from 'holdfast-client/ai'
 
 const CHAT = 'chat'
 const USER = 'ada'
+// By default, a route's finished task is removed after a minute, which a busy machine may need to look at it.
+const ROUTE = { user: () => USER, task: { retention_ms: 3_600_000 } }
 const eventsOf = async (hf) => ((await hf.sessions.get(CHAT)) ? hf.sessions.events(CHAT).toArray() : [])
 
 /** Creates a task for each question. An approval is a signal, and the task's result is the answer. */
@@ -79,7 +81,7 @@ async function messagesOf(hf) {
 export class ChatUser {
   constructor(hf, agent_id) {
     this.hf = hf
-    this.route = chatHandler(hf, { agent_id, user: () => USER })
+    this.route = chatHandler(hf, { agent_id, ...ROUTE })
   }
 
   #send(message) {
@@ -108,7 +110,7 @@ export class ChatUser {
 export class ThreadUser {
   constructor(hf, agent_id) {
     this.hf = hf
-    this.route = aguiHandler(hf, { agent_id, user: () => USER })
+    this.route = aguiHandler(hf, { agent_id, ...ROUTE })
   }
 
   async #send(questions, resume) {
