@@ -234,7 +234,7 @@ async function outlast(t, program) {
   const table = await Table.start(t, program, 1)
   const names = (await pointsOf(table)).map(({ name }) => name)
   const isAfterPayment = names.slice(names.indexOf('during charge 1')).some((name) => atModel({ name }))
-  const faults = names.includes('before model 1') ? [503, 'cut'] : []
+  const faults = names.includes('before model 1') ? (program.outlasts ?? [503, 'cut']) : []
   const counts = new Map()
   const cells = await table.cells(
     faults.map(() => undefined),

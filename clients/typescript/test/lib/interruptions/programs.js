@@ -144,6 +144,7 @@ export const PROGRAMS = {
     page: `${JS}/ag-ui.md`,
     kind: 'An agent in another process',
     User: ThreadUser,
+    outlasts: [503], // An agent's error during a tool call is final, and a cut response leaves its call open.
     ...WITH_APPROVAL,
     files: remoteWorker,
     agent: remoteAgent,
