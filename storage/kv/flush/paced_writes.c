@@ -100,7 +100,7 @@ static ssize_t pace(int fd, ssize_t written)
                                  : PACED_WRITES_URGENT_SLICE_REQUESTS)) {
         return written;
     }
-    if (is_job) {
+    if (haste_percent < PACED_WRITES_URGENT) {
         foreground_yield();
     }
     if (!(is_job ? start_slice(fd, 0) : finish_slice_and_rest(fd, haste_percent))) {
