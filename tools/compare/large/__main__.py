@@ -75,13 +75,15 @@ def compare(model: Model, options: argparse.Namespace, parts: list[str]) -> None
     table = Table()
     say("filling Holdfast")
     holdfast = Holdfast(model, options.size)
+    n_sessions = len(holdfast.history.ids)
     systems: list[Holdfast | Postgres] = [holdfast]
     if options.earlier:
         say("filling the earlier build")
-        systems.append(Holdfast(model, options.size, earlier=Path(options.earlier)))
+        earlier = Path(options.earlier)
+        systems.append(Holdfast(model, options.size, earlier=earlier, n_sessions=n_sessions))
     if options.postgres == "true":
         say("filling PostgreSQL")
-        systems.append(Postgres(model, len(holdfast.history.ids)))
+        systems.append(Postgres(model, n_sessions))
     for system in systems:
         table.add(system.title, {"state, GB": system.state_bytes / 1e9})
     for part in parts:

@@ -122,6 +122,11 @@ def fill(api: Api, history: History, size_bytes: int) -> None:
     _send(api, transactions())
 
 
+def fill_sessions(api: Api, history: History, n_sessions: int) -> None:
+    """Append batches until the node has this many sessions."""
+    _send(api, (_appends(history) for _ in range(n_sessions // BATCH_NEW_SESSIONS)))
+
+
 def _wait_until_purged(api: Api) -> None:
     """Waits until the expired sessions are purged, which is when the Raft log stops growing.
 

@@ -14,7 +14,7 @@ from pathlib import Path
 from . import steady
 from .api import NAMESPACE, Api
 from .cgroups import Group, evict
-from .history import ACTIVE_SESSIONS, FEW_ACTIVE_SESSIONS, History, age, fill
+from .history import ACTIVE_SESSIONS, FEW_ACTIVE_SESSIONS, History, age, fill, fill_sessions
 from .model import (
     CACHED_CLIENTS,
     CACHED_READS_PER_S,
@@ -67,9 +67,18 @@ class Node:
 
 class Holdfast:
     def __init__(
-        self, model: Model, size_bytes: int, *, is_aged: bool = False, earlier: Path | None = None
+        self,
+        model: Model,
+        size_bytes: int,
+        *,
+        is_aged: bool = False,
+        earlier: Path | None = None,
+        n_sessions: int = 0,
     ) -> None:
-        """Fill a node with chats and make its first full backup, without disk or memory limits."""
+        """Fill a node with chats and make its first full backup, without disk or memory limits.
+
+        With `n_sessions`, the size does not count. It lags behind by what a build has not flushed.
+        """
         self.title = "earlier" if earlier else "Holdfast"
         self._model = model
         self._build = earlier or model.build
@@ -80,12 +89,15 @@ class Holdfast:
         self._url = f"file://{self._node.directory}/archive"
         self.history = History(model.build, FEW_ACTIVE_SESSIONS if is_aged else ACTIVE_SESSIONS)
         with model.unlimited():
-            self._fill(size_bytes, is_aged)
+            self._fill(size_bytes, n_sessions, is_aged)
 
-    def _fill(self, size_bytes: int, is_aged: bool) -> None:
+    def _fill(self, size_bytes: int, n_sessions: int, is_aged: bool) -> None:
         node = self._node
         with node.running(None, "--archive=none", f"--initial-cluster=n1={node.peer_address}"):
-            fill(node.api, self.history, size_bytes)
+            if n_sessions:
+                fill_sessions(node.api, self.history, n_sessions)
+            else:
+                fill(node.api, self.history, size_bytes)
             # Aging replaces sessions, so the same number is left afterwards.
             self.n_sessions_before_aging = len(self.history.ids)
             if is_aged:
