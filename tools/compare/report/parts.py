@@ -25,9 +25,10 @@ PARTS = {
     "search": f"{COMPARE} search --parts stores",
     "integrations": f"{COMPARE} integrations",
     "turns": f"{COMPARE} turns --rounds 5",
-    "large": f"{COMPARE} large --parts backup,restore,join,reads,turns,kill",
+    "large": f"{COMPARE} large --parts turns,kill --size 800M --seconds 20",
+    "jobs": f"{COMPARE} large --parts backup,restore,join,reads",
     "variants": f"{COMPARE} large --parts variants",
-    "pull": f"{COMPARE} large --parts pull --size 2G --seconds 15",
+    "light": f"{COMPARE} large --parts steady,pull --size 500M --seconds 12",
     "prepared": f"{COMPARE} large --parts prepared --size 8G",
     **dict.fromkeys(RECOVERIES, "tools/bench-recovery"),
 }

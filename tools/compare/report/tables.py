@@ -160,33 +160,55 @@ def large(output: Output) -> Rows:
         yield "", *row("disk requests per turn", f"{size}: disk requests", 1)
         start = output.cell(f"{size}: start after SIGKILL", "Holdfast", 1)
         yield "", "start after SIGKILL under full load, s", start, ""
-    for job in "full backup, s", "restore, s", "new member, s":
-        yield "", *row(job, job, 1)
-    yield "", *row("uncached histories read per second", "cold histories/s")
-    yield "", *row("p99 of a cached read beside them, ms", "cached read beside them, p99", 1)
 
 
-@from_parts("pull")
+@from_parts("jobs")
+def jobs(output: Output) -> Rows:
+    systems = _large_systems(output)
+    yield "512 MiB, three rounds", *(f"{x}, {output.cell('state', x, 1)} GB" for x in systems)
+    for title, row, places in (
+        *((job, job, 1) for job in ("full backup, s", "restore, s", "new member, s")),
+        ("uncached histories read per second", "cold histories/s", 0),
+        ("p99 of a cached read beside them, ms", "cached read beside them, p99", 1),
+    ):
+        yield title, *(output.cell(row, system, places) for system in systems)
+
+
+@from_parts("light")
+def light(output: Output) -> Rows:
+    ours, theirs = _large_systems(output)
+
+    def latency(load: str, system: str) -> tuple[str, ...]:
+        return tuple(output.cell(f"{load}: turn, {x}", system, 1) for x in ("p50", "p99"))
+
+    yield "disk", "turns per second", "Holdfast: median, ms", "p99", f"{theirs}: median, ms", "p99"
+    for disk, title, load in (
+        ("strict", "60", "strict, 60/s"),
+        ("", "60, for six minutes, one run", "strict, 60/s, for 360 s"),
+        ("", "250", "strict, 250/s"),
+        ("lenient", "60", "lenient, 60/s"),
+        ("", "250", "lenient, 250/s"),
+    ):
+        yield disk, title, *latency(load, ours), *latency(load, theirs)
+    yield "three strict ones", "60, with three nodes", *latency("three nodes, 60/s", ours), "", ""
+
+
+@from_parts("light")
 def pull(output: Output) -> Rows:
     ours, theirs = _large_systems(output)
 
-    def latency(phase: str, system: str) -> tuple[str, str]:
-        return (
-            output.cell(f"{phase}: turn, p50", system, 1),
-            output.cell(f"{phase}: turn, p99", system),
-        )
+    def row(title: str, system: str, seconds: str, phase: str) -> tuple[str, ...]:
+        latency = (output.cell(f"{phase}: turn, {x}", system, 1) for x in ("p50", "p99"))
+        return title, output.cell(seconds, system), *latency
 
-    def copy(name: str, system: str) -> tuple[str, ...]:
-        return output.cell(f"{name}: whole pull", system), *latency(f"{name}, download", system)
-
-    state = output.cell("state", ours, 1)
-    yield f"{state} GB, three rounds", "whole pull, s", "median turn in the download, ms", "p99"
-    yield "no pull", "", *latency("no pull", ours)
-    yield "`snapshot save --max-age 36h`", *copy("backup", ours)
-    yield "`snapshot save`", *copy("snapshot", ours)
-    yield "while that file is written", "", *latency("snapshot, writing", ours)
-    yield "PostgreSQL, no pull", "", *latency("no pull", theirs)
-    yield f"`pg_basebackup` of {output.cell('state', theirs, 1)} GB", *copy("backup", theirs)
+    yield f"{output.cell('state', ours, 1)} GB, three rounds", "s", "median turn, ms", "p99"
+    yield row("a full backup, with its test restore", ours, "full backup: s", "full backup")
+    yield row("`snapshot save --max-age 36h`", ours, "backup: whole pull", "backup, download")
+    for phase in "writing", "download":
+        name = f"snapshot, {phase}"
+        yield row(f"`snapshot save`: {phase}", ours, f"{name}: s", name)
+    title = f"`pg_basebackup` of {output.cell('state', theirs, 1)} GB"
+    yield row(title, theirs, "backup: whole pull", "backup, download")
 
 
 @from_parts("workers")
@@ -435,6 +457,18 @@ def large_costs(output: Output) -> Rows:
     for cost in "reads per turn", "written per turn, KiB":
         for row in f"512 MiB: {cost}", f"4096 MiB: {cost}":
             yield row, *(output.cell(row, system, 1) for system in systems)
+
+
+@from_parts("light")
+def log_waits(output: Output) -> Rows:
+    yield "strict disk", "p99 of Holdfast's log wait, ms"
+    for title, load in (
+        ("60 turns per second", "strict, 60/s"),
+        ("250 turns per second", "strict, 250/s"),
+        ("60, while a snapshot is written", "snapshot, writing"),
+        ("60, during a full backup", "full backup"),
+    ):
+        yield title, output.cell(f"{load}: log wait", "Holdfast", 1)
 
 
 @from_parts("prepared")
