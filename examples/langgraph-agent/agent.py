@@ -100,7 +100,9 @@ async def run_graph(task: AsyncTask, chat: list[tuple[str, str]], draft: DraftWr
 
     # A retry of the task continues the run, and does not add the input again.
     changes, config = await saver.aprepare(task, changes, config)
-    async for message, _ in graph.astream(changes, config, stream_mode="messages", durability="sync"):
+    async for message, _ in graph.astream(
+        changes, config, stream_mode="messages", durability="sync"
+    ):
         if isinstance(message, AIMessageChunk) and message.text:
             draft.add(message.text)
     return str((await graph.aget_state(config)).values["messages"][-1].text)
