@@ -587,28 +587,50 @@ static void entries_that_were_cut_off_are_not_taken_again(void **state)
     assert_int_equal(view_of(f).last_index, 10);
 }
 
-/* Offers entries of 1 MiB, while no time passes, until one is not taken. Gives how many were. */
+/* The leader of @term offers an entry of 1 MiB. True if it is taken. */
+static bool offer_large_entry(struct fixture *f, uint64_t term, uint64_t leader_commit)
+{
+    const uint64_t last = view_of(f).last_index;
+    struct raft_entry *entry = raft_calloc(1, sizeof *entry);
+    struct raft_message message = {.type = RAFT_APPEND_ENTRIES};
+
+    *entry = (struct raft_entry){.term = term, .type = RAFT_COMMAND, .buf.len = 1u << 20};
+    entry->batch = entry->buf.base = raft_calloc(1, entry->buf.len);
+    message.append_entries =
+        (struct raft_append_entries){.term = term,
+                                     .prev_log_index = last,
+                                     .prev_log_term = seam_term_of(f->seam, last),
+                                     .leader_commit = leader_commit,
+                                     .entries = entry,
+                                     .n_entries = 1};
+    receive(f, message);
+    return view_of(f).last_index > last;
+}
+
+/* Offers entries, while no time passes, until one is not taken. Gives how many were. */
 static uint64_t offer_large_entries(struct fixture *f, uint64_t leader_commit)
 {
-    uint64_t first = view_of(f).last_index;
-    uint64_t last;
+    uint64_t n = 0;
 
-    do {
-        struct raft_entry *entry = raft_calloc(1, sizeof *entry);
-        struct raft_message message = {.type = RAFT_APPEND_ENTRIES};
+    while (offer_large_entry(f, 1, leader_commit)) {
+        n++;
+    }
+    return n;
+}
 
-        last = view_of(f).last_index;
-        *entry = (struct raft_entry){.term = 1, .type = RAFT_COMMAND, .buf.len = 1u << 20};
-        entry->batch = entry->buf.base = raft_calloc(1, entry->buf.len);
-        message.append_entries = (struct raft_append_entries){.term = 1,
-                                                              .prev_log_index = last,
-                                                              .prev_log_term = 1,
-                                                              .leader_commit = leader_commit,
-                                                              .entries = entry,
-                                                              .n_entries = 1};
-        receive(f, message);
-    } while (view_of(f).last_index > last);
-    return last - first;
+/* All nodes have started with less memory than their logs were written with. They can cut the log
+ * only when it is known to be committed, and for that the new leader needs an entry of its term. */
+static void a_full_log_takes_entries_until_the_leader_has_committed_one(void **state)
+{
+    struct fixture *f = *state;
+
+    f->seam->options.snapshot_threshold_bytes = 1u << 20;
+    f->seam->options.apply_bytes = 1u << 20;
+    assert_int_equal(offer_large_entries(f, 1), 5);
+
+    assert_true(offer_large_entry(f, 2, 1));
+    assert_false(offer_large_entry(f, 2, view_of(f).last_index));
+    assert_false(offer_large_entry(f, 2, view_of(f).last_index + 1));
 }
 
 static void the_log_before_a_received_state_comes_slowly_but_faster_than_new_entries(void **state)
@@ -1001,6 +1023,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             the_log_before_a_received_state_comes_slowly_but_faster_than_new_entries,
             set_up_received, tear_down),
+        cmocka_unit_test_setup_teardown(a_full_log_takes_entries_until_the_leader_has_committed_one,
+                                        set_up, tear_down),
         cmocka_unit_test_setup_teardown(entries_that_are_loaded_share_no_memory, set_up, tear_down),
         cmocka_unit_test_setup_teardown(entries_leave_the_log_within_a_day, set_up, tear_down),
         cmocka_unit_test_setup_teardown(one_without_a_vote_does_not_wait_for_a_leader_that_is_gone,
