@@ -92,6 +92,7 @@ clients_tests = \
 	clients/typescript/test/full/ai-outages.test.js \
 	clients/typescript/test/full/ai-pages.test.js \
 	clients/typescript/test/full/ai-progress.test.js \
+	clients/typescript/test/full/ai-python-route.test.js \
 	clients/typescript/test/full/ai-python.test.js \
 	clients/typescript/test/full/ai-silence.test.js \
 	clients/typescript/test/full/ai-stops.test.js \

@@ -3,7 +3,7 @@
 import logging
 import re
 from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 logger = logging.getLogger("holdfast_client")
 NULL_HANDLER = logging.NullHandler()
@@ -27,7 +27,7 @@ class StepMisuse(InvalidArgument):
 
 
 class HoldfastError(Exception):
-    """A call has failed. The error response's fields, such as `epoch`, are attributes too."""
+    """A call has failed. `problem` has the error response's fields, such as `epoch`."""
 
     def __init__(
         self,
@@ -50,11 +50,13 @@ class HoldfastError(Exception):
         """True if an attempt of this write may have been executed, or may still be."""
         self.idempotency_key = idempotency_key
 
-    def __getattr__(self, name: str) -> Any:
-        try:
-            return self.__dict__["problem"][name]
-        except KeyError:
-            raise AttributeError(name) from None
+    if not TYPE_CHECKING:  # With this method, a type checker would accept any misspelled name.
+
+        def __getattr__(self, name: str) -> Any:
+            try:
+                return self.__dict__["problem"][name]
+            except KeyError:
+                raise AttributeError(name) from None
 
 
 class NotFound(HoldfastError):

@@ -31,7 +31,8 @@ const SCRIPTS = [
 ]
 const EXPECTED_ERROR = /^(the answer failed|response lost|the chat has changed|the approval request has expired)/
 
-const hf = (await Cluster.start({ size: 1 })).client({ onError() {} })
+const cluster = await Cluster.start({ size: 1 })
+const hf = cluster.client({ onError() {} })
 
 /** Returns a function that picks an element of an array. */
 function picker(seed) {
@@ -87,24 +88,21 @@ class Tab {
   watchedClient() {
     const { world } = this
     const [seen, followed] = [new Set(this.seenWords), new Set(this.followedTasks)]
-    async function transaction(collect) {
+    async function watch(url, init) {
+      const { ops = [] } = url.endsWith('/transactions') ? JSON.parse(Buffer.from(init.body)) : {}
+      const rewinds = ops.filter(({ method, path }) => method === 'DELETE' && path.includes('after_seq'))
+      if (rewinds.length === 0) return fetch(url, init)
+      const kept_seq = Math.min(...rewinds.map(({ path }) => /after_seq=(\d+)/.exec(path)[1]))
+      const appended = wordsIn(ops.map(({ body }) => body?.events))
       const before = await world.events()
-      let kept_seq = Infinity
-      const appended = []
-      const result = await hf.transaction((tx) => {
-        const { rewind, append } = tx.sessions
-        tx.sessions.rewind = (id, seq, options) => rewind(id, (kept_seq = seq), options)
-        tx.sessions.append = (id, events, options) => appended.push(events) && append(id, events, options)
-        collect(tx)
-      })
-      for (const word of wordsIn(before.filter(({ seq }) => seq > kept_seq))) {
-        const isAllowed = wordsIn(appended).includes(word) || seen.has(word) || followed.has(world.authors.get(word))
+      const response = await fetch(url, init)
+      for (const word of response.ok ? wordsIn(before.filter(({ seq }) => seq > kept_seq)) : []) {
+        const isAllowed = appended.includes(word) || seen.has(word) || followed.has(world.authors.get(word))
         world.check(isAllowed, `a tab deleted ${word}, which it had not seen`)
       }
-      return result
+      return response
     }
-    const { sessions, tasks, items } = hf
-    return { sessions, tasks, items, transaction, newId: () => hf.newId(), report: (error) => hf.report(error) }
+    return cluster.client({ fetch: watch, onError() {} })
   }
 
   get isBusy() {

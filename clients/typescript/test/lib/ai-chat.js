@@ -16,7 +16,7 @@ export async function serve(handler) {
   const streams = []
   const server = createServer(KEEP_IDLE, async (req, res) => {
     const { method, headers } = req
-    const body = method === 'POST' ? Readable.toWeb(req) : undefined
+    const body = ['GET', 'DELETE'].includes(method) ? undefined : Readable.toWeb(req)
     const response = await handler(new Request(`http://app${req.url}`, { method, headers, body, duplex: 'half' }))
     if (req.url.includes('after_seq')) streams.push(res)
     res.writeHead(response.status, Object.fromEntries(response.headers))

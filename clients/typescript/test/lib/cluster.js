@@ -67,6 +67,9 @@ export async function takePort() {
   }
 }
 
+/** For the clients that `Cluster.client()` has made. */
+export const optionsOfClients = new WeakMap()
+
 export class Cluster {
   directory = mkdtempSync(join(tmpdir(), 'holdfast-client.'))
   nodes = []
@@ -104,7 +107,10 @@ export class Cluster {
   }
 
   client(options) {
-    return new Holdfast({ endpoints: this.endpoints, ca: this.ca, token: this.token, ...options })
+    const all = { endpoints: this.endpoints, ca: this.ca, token: this.token, ...options }
+    const hf = new Holdfast(all)
+    optionsOfClients.set(hf, all)
+    return hf
   }
 
   /** Runs the command line, and returns its output. */

@@ -1,5 +1,21 @@
 """The route for the AI SDK's chats. It stores them exactly as the TypeScript client does."""
 
+from typing import TYPE_CHECKING
+
+from ._options import ChatSessionFields, ChatTaskFields
 from ._threads import chat_thread_id
 
-__all__ = ["chat_thread_id"]
+if TYPE_CHECKING:
+    from ._route import chat_response
+else:
+
+    def __getattr__(name: str) -> object:
+        """Imports the route on demand, because workers use this package without Starlette."""
+        if name != "chat_response":
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        from ._route import chat_response
+
+        return chat_response
+
+
+__all__ = ["ChatSessionFields", "ChatTaskFields", "chat_response", "chat_thread_id"]

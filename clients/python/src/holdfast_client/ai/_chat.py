@@ -1,0 +1,268 @@
+"""What the route does with a chat in the cluster."""
+
+import asyncio
+from dataclasses import dataclass, replace
+from functools import partial
+
+from .._ids import new_id
+from .._rows import Session, TaskRow, load
+from ._delta import ChatState, with_ended_calls_closed
+from ._errors import failure_of
+from ._further_parts import delete_edits, delete_further_parts
+from ._log import (
+    ANSWER,
+    Entry,
+    Log,
+    event_of,
+    has_parts,
+    incomplete_event_of,
+    is_left_by,
+    is_overtaken,
+    not_a_message,
+)
+from ._owned_chat import OwnedChat, has_ended, until_undisturbed
+from ._plan import Position, Sending, Situation, StalePage, plan
+from ._threads import delete_thread
+from ._titles import lacks_title, title_of
+from ._validation import refusal_of
+from ._values import MAX_APPENDED, Json, Message, is_same
+
+END = 2**63  # As `from_seq`, it reads only the last message.
+
+
+@dataclass(frozen=True)
+class Snapshot:
+    state: ChatState
+    log: Log
+    session: Session | None = None
+    newest: TaskRow | None = None
+    """The most recently created answer that is still stored."""
+
+    @property
+    def last(self) -> Entry | None:
+        return self.state.entries[-1] if self.state.entries else None
+
+    def situation_at(self, position: Position) -> Situation:
+        newest, last, task_id = self.newest, self.last, self.state.task_id
+        ends_with_followed = (
+            newest is not None
+            and newest.id == position.following
+            and last is not None
+            and last.message.get("role") == "assistant"
+            # A failed task is kept longer than later ones, so it may only seem to be the newest.
+            and (newest.status != "failed" or is_left_by(newest.id, last.event_id))
+        )
+        is_busy_elsewhere = task_id not in (None, position.following)
+        return Situation(self.state.entries, ends_with_followed, is_busy_elsewhere)
+
+    def count_kept(self, messages: list[Message]) -> int:
+        """How many of the stored messages stay if `messages` replace the entries."""
+        kept = 0
+        for entry, message in zip(self.state.entries, messages, strict=False):
+            if entry.seq == 0 or entry.message is not message:
+                return kept
+            kept += 1
+        # A worker continues the stored form of a message, so that form must have the closed calls
+        # which the page shows.
+        if kept == len(messages) and not is_same(
+            messages[-1], self.log.entries()[kept - 1].message
+        ):
+            return kept - 1
+        return kept
+
+
+def _oldest_unfinished(answers: list[TaskRow]) -> str | None:
+    return next((task.id for task in reversed(answers) if not has_ended(task)), None)
+
+
+def _missed_response(state: ChatState, last: Message, position: Position) -> ChatState | None:
+    """If the page has already sent this message, but missed the response: that response."""
+    if position.seen_seq is None or position.target_seq is not None or last["role"] != "user":
+        return None
+    entries = state.entries
+    end = max((i for i, e in enumerate(entries, 1) if e.message.get("role") == "user"), default=0)
+    task_id = entries[end].message.get("id", state.task_id) if entries[end:] else state.task_id
+    if task_id is None or end == 0 or not is_same(entries[end - 1].message, last):
+        return None
+    return replace(state, entries=entries[:end], last_seq=entries[end - 1].seq, task_id=task_id)
+
+
+class Chat(OwnedChat):
+    """One user's access to one chat."""
+
+    async def load(self, from_seq: int) -> ChatState:
+        snapshot = await self._checked_snapshot(from_seq)
+        state, newest = snapshot.state, snapshot.newest
+        if state.task_id is not None or newest is None or newest.status != "failed":
+            return state
+        task = await self.hf.tasks.get(newest.id, consistency="linearizable")  # With its payload.
+        if task is None or is_overtaken(task, snapshot.last):
+            return state
+        return replace(state, failure=failure_of(newest))
+
+    async def task(self, task_id: str) -> TaskRow | None:
+        """None if the chat has no such answer, or no longer."""
+        task = await self.session() and await self.hf.tasks.get(task_id, consistency="linearizable")
+        return task if task and task.session_id == self.id and task.type == ANSWER else None
+
+    async def unfinished_answer(self) -> str | None:
+        """The id of the oldest answer that has not ended."""
+        return _oldest_unfinished(await self._answers())
+
+    async def stop(self, task_id: str | None = None) -> None:
+        """Cancels the tasks that keep the chat busy, and returns when the half answer is stored.
+
+        A stop that names a task can arrive late, so it spares other answers, and does nothing once
+        that task has ended.
+        """
+
+        async def repair() -> bool:
+            return await self._repair(await self._snapshot(END))
+
+        tasks = await self._unfinished_tasks()
+        if any(task_id in (None, task.id) for task in tasks):
+            await self._cancel([t.id for t in tasks if task_id in (None, t.id) or t.type != ANSWER])
+            await until_undisturbed(repair)
+
+    async def send(self, sending: Sending, position: Position) -> ChatState:
+        last = sending.messages[-1]
+        is_reference = position.target_seq is not None and not last["parts"]
+        if last["role"] == "user" and not is_reference and (refusal := refusal_of(last)):
+            raise refusal
+        return await until_undisturbed(partial(self._try_to_send, sending, position))
+
+    async def _try_to_send(self, sending: Sending, position: Position) -> ChatState | None:
+        snapshot = await self._checked_snapshot(position.from_seq)
+        state, last = snapshot.state, sending.messages[-1]
+        if response := _missed_response(state, last, position):
+            return response
+        # An answer is stopped only for an acceptable request. One that continues that answer can be
+        # checked only then.
+        is_continuing = last["id"] == state.task_id
+        messages = [] if is_continuing else plan(snapshot.situation_at(position), sending, position)
+        if state.task_id is not None:
+            await self._cancel([state.task_id])
+            return None
+        # Once a new message follows, the last answer is not rewritten any more.
+        if len(messages) > len(state.entries) and await self._repair(snapshot):
+            return None
+        return await self._commit(snapshot, messages, {**sending.fields, "message_id": last["id"]})
+
+    async def clear(self, position: Position) -> None:
+        """Removes all messages, and the title."""
+        await until_undisturbed(partial(self._try_to_remove, position))
+
+    async def delete(self) -> None:
+        await until_undisturbed(partial(self._try_to_remove, None))
+
+    async def _try_to_remove(self, clearing: Position | None) -> bool | None:
+        """Clears the chat for the page at this position, or else deletes it."""
+        snapshot = await self._snapshot(END)
+        session, state = snapshot.session, snapshot.state
+        if session is None:
+            return False
+        if clearing and not snapshot.situation_at(clearing).is_seen(clearing.seen_seq or 0):
+            raise StalePage
+        if state.task_id is not None:
+            await self._cancel([state.task_id])
+            return None
+        # The thread goes first, because a repeated request needs the session to know its owner.
+        await delete_thread(self.hf, self.id)
+        if clearing:
+            async with self.hf.transaction() as tx:
+                tx.sessions.rewind(
+                    self.id, 0, expected_seq=state.last_seq, if_match=session.revision
+                )
+                tx.sessions.patch(self.id, metadata={"title": None})
+        else:
+            await self.hf.sessions.delete(self.id, if_match=session.revision)
+        await delete_further_parts(self.hf, self.id)
+        return True
+
+    async def _checked_snapshot(self, from_seq: int) -> Snapshot:
+        """For loading and sending. A chat that no page can show can still be deleted."""
+        snapshot = await self._snapshot(from_seq)
+        for entry in snapshot.state.entries:
+            if not has_parts(entry.message):
+                raise not_a_message(self.id, entry.seq)
+        return snapshot
+
+    async def _snapshot(self, from_seq: int) -> Snapshot:
+        return await until_undisturbed(partial(self._try_to_read, from_seq))
+
+    async def _try_to_read(self, from_seq: int) -> Snapshot | None:
+        """None if the log changes meanwhile: both the tasks and the log could lack an answer."""
+        initial = [Entry(0, None, None, message) for message in self._settings.initial_messages]
+        if (session := await self.session()) is None:
+            return Snapshot(ChatState(initial), Log(self.id))
+        answers, log = await asyncio.gather(
+            self._answers(), Log.read(self.hf, self.id, min(from_seq, session.last_seq))
+        )
+        task_id = _oldest_unfinished(answers)
+        await log.add_further_parts(self.hf, task_id)
+        if (later := await self.session()) is None or later.last_seq != session.last_seq:
+            return None
+
+        entries = with_ended_calls_closed(log.entries(task_id), task_id) or initial
+        is_whole = bool(log.events) and log.events[0].seq == session.first_seq
+        state = ChatState(
+            entries, session.last_seq, task_id, None if is_whole else session.first_seq
+        )
+        return Snapshot(state, log, session, answers[0] if answers else None)
+
+    async def _answers(self) -> list[TaskRow]:
+        """The newest is first."""
+        return [task for task in await self._tasks() if task.type == ANSWER]
+
+    async def _repair(self, snapshot: Snapshot) -> bool:
+        """Stores the last message in its final form, if its task ended while no worker had it.
+
+        Returns False if it has that form.
+        """
+        state, log, newest, last = snapshot.state, snapshot.log, snapshot.newest, snapshot.last
+        if state.task_id is not None or last is None or last.seq == 0:
+            return False
+        if not log.is_partial(last) and is_same(last.message, log.entries()[-1].message):
+            return False
+        event = incomplete_event_of(newest.id, last.message) if newest else event_of(last.message)
+        async with self.hf.transaction() as tx:
+            tx.sessions.rewind(
+                self.id, state.last_seq, expected_seq=state.last_seq
+            )  # Only a check.
+            log.replace_last(tx, event)
+            delete_edits(tx, log.further_keys_of(last.message))
+        return True
+
+    async def _commit(
+        self, snapshot: Snapshot, messages: list[Message], payload: Json
+    ) -> ChatState:
+        """Replaces the entries with `messages`, and creates the task that answers the last one."""
+        session, state, entries = snapshot.session, snapshot.state, snapshot.state.entries
+        kept = snapshot.count_kept(messages)
+        added = messages[kept:]
+        is_rewinding = kept < len(entries) and entries[kept].seq > 0
+        after_seq = (
+            snapshot.log.seq_before(entries[kept].message) if is_rewinding else state.last_seq
+        )
+        is_first = not entries or entries[0].seq == 0
+        title = title_of(messages) if is_first else None
+        task_id = new_id()
+
+        async with self.hf.transaction() as tx:
+            if session is None:
+                self._create_session(tx, title)
+            else:
+                tx.sessions.rewind(
+                    self.id, after_seq, expected_seq=state.last_seq, if_match=session.revision
+                )
+            for i in range(0, len(added), MAX_APPENDED):
+                tx.sessions.append(self.id, [*map(event_of, added[i : i + MAX_APPENDED])])
+            creation = self._create_answer(tx, task_id, payload)
+            if session is not None and title is not None and lacks_title(session):
+                tx.sessions.patch(self.id, metadata={"title": title})
+
+        last_seq = tx.results[creation - 1].body["last_seq"]
+        created_at = load(TaskRow, tx.results[creation].body["items"][0]).created_at
+        numbered = enumerate(added, last_seq - len(added) + 1)
+        appended = [Entry(seq, None, created_at, message) for seq, message in numbered]
+        return replace(state, entries=entries[:kept] + appended, last_seq=last_seq, task_id=task_id)

@@ -1,0 +1,134 @@
+"""A chat is a session that belongs to one user, and each answer is a task in its lane."""
+
+from collections.abc import Awaitable, Callable, Sequence
+from typing import Any, TypeVar
+
+from .._checks import MOST_ROWS
+from .._client import AsyncHoldfast
+from .._collector import Operations
+from .._errors import Conflict, PreconditionFailed
+from .._ids import safe_id
+from .._operation import given
+from .._rows import Session, SessionRow, TaskChange, TaskRow
+from ._errors import Refusal
+from ._log import ANSWER, unless_absent
+from ._options import Settings
+from ._titles import id_to_keep
+from ._values import Json
+
+RETENTION_MS = 60_000
+MOST_ATTEMPTS = 10  # For a request that conflicts with another one of the same chat.
+
+T = TypeVar("T")
+
+
+def has_ended(task: TaskChange) -> bool:
+    return task.status not in ("queued", "running")
+
+
+async def until_undisturbed(work: Callable[[], Awaitable[T | None]]) -> T:
+    """Repeats the work while it returns None, or another request changes the chat first."""
+    is_busy = False
+    for _ in range(MOST_ATTEMPTS):
+        is_busy = False
+        try:
+            if (result := await work()) is not None:
+                return result
+        except (Conflict, PreconditionFailed) as error:
+            is_busy = error.type == "busy"
+            if isinstance(error, Conflict) and not is_busy and error.type != "sequence-conflict":
+                raise
+    # The work deals with the answers that it finds, so a lane that stays busy has another task,
+    # such as a reminder.
+    if is_busy:
+        message = "the chat is busy with another task; wait for it, or stop the chat"
+        raise Refusal(409, message, "BUSY")
+    raise Refusal(503, "the chat is changing too often; try again")
+
+
+class OwnedChat:
+    """One user's access to a chat's session and tasks."""
+
+    def __init__(self, hf: AsyncHoldfast, chat_id: str, user_id: str, settings: Settings) -> None:
+        self.hf = hf
+        self.id = safe_id(chat_id)
+        """Of the session."""
+        self._chat_id = chat_id
+        self._user_id = user_id
+        self._settings = settings
+
+    async def session(self) -> Session | None:
+        session = await self.hf.sessions.get(self.id, consistency="linearizable")
+        if session is not None and session.user_id != self._user_id:
+            raise Refusal(403, "the chat belongs to another user")
+        return session
+
+    async def existing_session(self) -> Session:
+        if (session := await self.session()) is None:
+            raise Refusal(404, "there is no such chat")
+        return session
+
+    async def rename(self, title: str) -> None:
+        async def attempt() -> SessionRow:
+            tag = (await self.existing_session()).revision
+            return await self.hf.sessions.patch(self.id, metadata={"title": title}, if_match=tag)
+
+        await until_undisturbed(attempt)
+
+    async def _tasks(self) -> list[TaskRow]:
+        """The newest is first."""
+        return await self.hf.tasks.list(
+            session_id=self.id, order="desc", limit=MOST_ROWS, consistency="linearizable"
+        ).to_list()
+
+    async def _unfinished_tasks(self) -> list[TaskRow]:
+        """The answers, and the agent's other tasks in the chat's lane. The newest is first."""
+        # Until its session exists, a chat has no owner, so only a task's own user may stop it.
+        is_owned = await self.session() is not None
+        lane = self._settings.agent_id, self.id
+        return [
+            task
+            for task in await self._tasks()
+            if (is_owned or task.user_id == self._user_id)
+            and not has_ended(task)
+            and (task.type == ANSWER or (task.agent_id, task.lane) == lane)
+        ]
+
+    async def _cancel(self, task_ids: Sequence[str]) -> None:
+        """Returns when the tasks have ended.
+
+        With the newest first, none of them starts in place of a cancelled one.
+        """
+        for id in task_ids:
+            with unless_absent():
+                await self.hf.tasks.cancel(id)
+        for id in task_ids:
+            with unless_absent():
+                await self.hf.tasks.wait(id)
+
+    def _create_session(self, tx: Operations, title: str | None) -> None:
+        document = self._settings.session
+        own = {"title": title, "chat_id": id_to_keep(self._chat_id)}
+        metadata = {name: text for name, text in own.items() if text is not None}
+        fields: dict[str, Any] = {
+            **document,
+            "metadata": {**metadata, **given(document, "metadata", {})},
+            "agent_id": self._settings.agent_id,
+            "user_id": self._user_id,
+        }
+        tx.sessions.put(self.id, **fields, if_none_match="*")
+
+    def _create_answer(self, tx: Operations, task_id: str, payload: Json) -> int:
+        """The transaction fails while another answer is unfinished."""
+        chosen = {name: value for name, value in self._settings.task.items() if value is not None}
+        fields: dict[str, Any] = {"retention_ms": RETENTION_MS, **chosen}
+        return tx.tasks.create(
+            self._settings.agent_id,
+            id=task_id,
+            type=ANSWER,
+            payload=payload,
+            session_id=self.id,
+            user_id=self._user_id,
+            when_busy="reject",
+            **fields,
+        )
