@@ -54,6 +54,9 @@ EXTRA_DIST += tests/cluster/api/test_console_files.py tests/cluster/api/test_fie
 clients_tests = \
 	clients/python/tests/full/_async/test_methods.py \
 	clients/python/tests/full/_sync/test_methods.py \
+	clients/python/tests/full/test_chat_langgraph.py \
+	clients/python/tests/full/test_chat_pydantic_ai.py \
+	clients/python/tests/full/test_chat_workers.py \
 	clients/python/tests/full/test_children.py \
 	clients/python/tests/full/test_crashes.py \
 	clients/python/tests/full/test_dev_node.py \

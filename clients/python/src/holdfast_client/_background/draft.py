@@ -49,6 +49,10 @@ class DraftWriter:
         """Stops sending parts. A worker calls this before it commits the task's effects."""
         self._buffer.is_stopped = True
 
+    @property
+    def _is_sending(self) -> bool:
+        return self._buffer.is_scheduled and not self._buffer.is_stopped
+
     def _is_replaced_by(self, effect: Operation) -> bool:
         if effect.path != self._events_path or effect.body is None or effect.or_skip:
             return False

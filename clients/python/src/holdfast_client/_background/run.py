@@ -78,6 +78,8 @@ class Run:
         """Set by the dispatcher. When the handler started."""
         self.must_release = False
         """If set, the run ends with a release and without its effects, whatever its outcome."""
+        self.convert_refusal: Callable[[Exception], Exception] | None = None
+        """If the outcome is refused, the attempt fails with what this makes of that error."""
         self._describe_error = describe_error
         self._drafts: list[DraftWriter] = []
         self.is_abandoned = False  # True once the task is lost or shut down. No outcome is sent.
@@ -179,6 +181,29 @@ class Run:
         is_last = self._attempt >= self.row.max_attempts
         return None if is_last else next_delay_ms(outage, 0, self.outage_ms)
 
+    def _is_last_failure(self, retry: object) -> bool:
+        """Whether a `fail` with this choice ends the task."""
+        return retry is False or self._attempt >= self.row.max_attempts
+
+    def _is_final(self, outcome: Outcome) -> bool:
+        error = outcome.error
+        return outcome.is_final or (error is not None and self.effects._has_raised(error))
+
+    def will_run_again(self, error: BaseException) -> bool:
+        """Whether the task gets another run if its handler raises this error now."""
+        ending = self.steps.ending_after(error) if self.steps else Outcome(error=error)
+        if self.must_release or self.is_abandoned or isinstance(ending, Suspension):
+            return True
+        error = ending.error or error
+        if self._is_final(ending):
+            return False
+        return (
+            isinstance(error, Release)
+            or self.outage_delay_ms(error) is not None
+            or (self.steps is not None and self.steps.is_retried(error))
+            or not self._is_last_failure(not isinstance(error, Fail) or error.choices["retry"])
+        )
+
     async def end(self, outcome: Outcome) -> None:
         """Sends the outcome, unless `is_abandoned`. Returns when the cluster has acknowledged it.
 
@@ -198,7 +223,7 @@ class Run:
         outcome = ending or outcome
         error = outcome.error
         if error is not None and not is_cancelled and not isinstance(error, Release):
-            is_final = outcome.is_final or self.effects._has_raised(error)
+            is_final = self._is_final(outcome)
             outage_delay_ms = None if is_final else self.outage_delay_ms(error)
             # Avoid printing a step's failure twice: Steps printed it when it occurred. A replayed
             # StepFailed has no `__cause__`, and is printed here.
@@ -228,7 +253,8 @@ class Run:
             logger.warning("the outcome of task %r was rejected: %s", self.row.id, refusal)
             print_failure(self.row, refusal)
             is_final = not isinstance(refusal, HoldfastError) or is_never_stored(refusal)
-            await self._fail(refusal, is_final=is_final and error is None)
+            failure = self.convert_refusal(refusal) if self.convert_refusal else refusal
+            await self._fail(failure, is_final=is_final and error is None)
 
     def _completion(self, result: Any) -> Operation:
         if result is None:
@@ -282,7 +308,7 @@ class Run:
         A manual retry then starts with fresh counts. Returns False if the caller must send a plain
         `fail` instead.
         """
-        if fields.get("retry") is not False and self._attempt < self.row.max_attempts:
+        if not self._is_last_failure(fields.get("retry")):
             return False
         try:
             history = self.steps.history if self.steps else None

@@ -189,6 +189,12 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
     async def adelete_idle(self, idle_ms: float) -> int:
         return await arun(self._async_hf, delete_idle(self._cache, idle_ms))
 
+    def _fenced_by(self, task: AsyncTask) -> Self:
+        """Returns a copy whose async methods write only while this attempt has the task."""
+        saver = copy.copy(self)
+        saver._async_hf = task.client
+        return saver
+
     def _run(self, config: RunnableConfig, plan: Plan[T]) -> T:
         attempt = attempt_of(config)
         with self._limiter.slot(thread_id_of(config)):

@@ -44,6 +44,8 @@ class _Scope:
     task: AsyncTask
     name: str | None
     draft: DraftWriter | None
+    on_event: Callable[[ai.AgentStreamEvent], None] | None = None
+    """If set, it gets the events of `write_draft` in place of the draft."""
 
     def journal(self, agent: str) -> Journal:
         name = agent if self.name is None else f"{self.name}/{agent}"
@@ -51,7 +53,7 @@ class _Scope:
         return journals.get(name) or journals.setdefault(name, Journal(name, self.task.id))
 
     def write(self, text: str | None) -> None:
-        if text and (self.draft or self.task.session_id):
+        if text and self.on_event is None and (self.draft or self.task.session_id):
             self.draft = self.draft or self.task.draft()
             self.draft.add(text)
 
@@ -80,6 +82,11 @@ def durable(
         _scope.reset(token)
 
 
+def listen(on_event: Callable[[ai.AgentStreamEvent], None]) -> None:
+    """Makes `write_draft` pass its events to this function, until the end of `durable()`."""
+    _scope.get().on_event = on_event
+
+
 def current_step() -> Step | None:
     """In a tool, returns its step, which has `key` and `effects`. Returns None outside a step."""
     return enclosing_step(scope.task._run) if (scope := _scope.get(None)) else None
@@ -90,7 +97,9 @@ async def write_draft(_: ai.RunContext[Any], events: AsyncIterable[ai.AgentStrea
     async for event in events:
         if (scope := _scope.get(None)) is None:
             continue
-        if isinstance(event, ai.PartStartEvent) and isinstance(event.part, ai.TextPart):
+        if scope.on_event is not None:
+            scope.on_event(event)
+        elif isinstance(event, ai.PartStartEvent) and isinstance(event.part, ai.TextPart):
             scope.write(event.part.content)
         elif isinstance(event, ai.PartDeltaEvent) and isinstance(event.delta, ai.TextPartDelta):
             scope.write(event.delta.content_delta)

@@ -132,14 +132,6 @@ export const PROGRAMS = {
     ...WITH_APPROVAL,
     files: (page) => aiFiles(page, 'agent.js'),
   },
-  'AI SDK, remote agent': {
-    page: `${JS}/ai-python.md`,
-    kind: 'An agent in another process',
-    User: ChatUser,
-    ...WITH_APPROVAL,
-    files: remoteWorker,
-    agent: remoteAgent,
-  },
   'AG-UI': {
     page: `${JS}/ag-ui.md`,
     kind: 'An agent in another process',

@@ -1,0 +1,137 @@
+"""Answers a chat of the AI SDK with a graph that has a `messages` channel and a HoldfastSaver."""
+
+from collections.abc import Mapping
+from contextlib import aclosing
+from typing import Any
+
+from langchain_core.messages import AIMessageChunk, ToolMessage
+from langchain_core.runnables import RunnableConfig
+from langchain_core.runnables.config import merge_configs
+from langgraph.channels import LastValue
+from langgraph.pregel import Pregel
+
+from .._background.endings import Fail
+from .._client import AsyncTask
+from .._errors import InvalidArgument
+from ..ai._answer.attempt import Ending, Turn, answer, check_task
+from ..ai._answer.history import read_log
+from ..ai._answer.unfinished import without_last_text
+from ..ai._log import Log
+from ..ai._values import Json, Message
+from ._chat_approvals import request_chunks
+from ._chat_endings import EndingCheck
+from ._chat_messages import data_chunk, messages_in, open_calls_in
+from ._chat_start import ChatThread, mark_of
+from ._chat_transcript import Transcript
+from ._config import configurable_of
+from ._saver import HoldfastSaver
+
+STREAMING: Json = {
+    "stream_mode": ["messages", "checkpoints", "custom"],
+    "subgraphs": True,
+    "durability": "sync",
+    "version": "v1",
+}
+OWN_KEYS = "thread_id", "checkpoint_id", "checkpoint_ns"
+
+
+class _Chat:
+    finish_reason: str | None = None
+
+    def __init__(
+        self,
+        task: AsyncTask,
+        graph: Pregel[Any],
+        saver: HoldfastSaver,
+        input: Json,
+        config: RunnableConfig,
+        options: Json,
+    ) -> None:
+        self._task, self._graph, self._saver = task, graph, saver
+        self._input, self._options = input, options
+        self._thread = ChatThread(task, graph, saver, config)
+        self._transcript: Transcript | None = None
+
+    async def read_log(self) -> Log:
+        return await read_log(self._task, lambda message, _: mark_of(message) is not None, 2)
+
+    def resumable(self, message: Message) -> Message:
+        if (mark := mark_of(message)) is None:
+            return without_last_text(message, message.get("id") == self._task.id)
+        return {**message, "parts": message["parts"][: mark.parts]}
+
+    def message(self, turn: Turn, ending: Ending) -> Message:
+        if self._transcript is None:
+            return turn.base
+        return self._transcript.message(with_previews=ending == "stopped")
+
+    async def run(self, turn: Turn) -> None:
+        start = await self._thread.start_of(turn, self._input)
+        given, config = await self._saver.aprepare(self._task, start.input, start.config)
+        checks: RunnableConfig = {"callbacks": [EndingCheck()]}
+        config["callbacks"] = merge_configs({"callbacks": config["callbacks"]}, checks)["callbacks"]
+        self._transcript = transcript = Transcript(turn, start)
+        is_finished = False
+        events: Any = self._graph.astream(given, config, **self._options, **STREAMING)
+        async with aclosing(events):
+            async for namespace, mode, data in events:
+                if mode == "messages":
+                    if isinstance(data[0], AIMessageChunk):
+                        transcript.preview_tokens(data[0])
+                    elif isinstance(data[0], ToolMessage) and not namespace:
+                        transcript.preview_result(data[0])
+                elif mode == "custom":
+                    if chunk := data_chunk(data):
+                        turn.stream.add(chunk)
+                # The checkpoint of the input does not have that input in its state yet.
+                elif not namespace and data["metadata"].get("source") != "input":
+                    checkpoint_id = data["config"]["configurable"]["checkpoint_id"]
+                    transcript.settle(data["values"], checkpoint_id)
+                    is_finished = not data["next"]
+        if not is_finished:
+            await self._ask(transcript)
+        self.finish_reason = "stop" if is_finished else "tool-calls"
+
+    async def _ask(self, transcript: Transcript) -> None:
+        state = await self._thread.state_at()
+        if not state.interrupts:
+            problem = "the graph has stopped at a breakpoint, which a chat cannot pass"
+            raise Fail(f"{problem}: ask for approvals with interrupt()", retry=False)
+        messages = [*messages_in(state.values).values()]
+        open_calls = [call for call in open_calls_in(messages) if transcript.has_call(call["id"])]
+        for message in reversed(messages):  # An earlier attempt may have finished these tools.
+            if not isinstance(message, ToolMessage):
+                break
+            transcript.preview_result(message)
+        transcript.ask(request_chunks(state.interrupts, open_calls, self._task.id))
+
+
+def _refuse(given: Mapping[str, Any], names: Any, prefix: str = "") -> None:
+    for name in names:
+        if name in given:
+            raise InvalidArgument(prefix + name, "is set by answer_chat")
+
+
+async def answer_chat(
+    task: AsyncTask,
+    graph: Pregel[Any, Any, Any, Any],
+    *,
+    input: Mapping[str, Any] | None = None,
+    config: RunnableConfig | None = None,
+    **options: Any,
+) -> object:
+    """Answers the task's chat in the chat's thread. Return the result from the handler.
+
+    `input` has further keys of the state. `options`, such as `context`, go to `astream`.
+    """
+    check_task(task)
+    saver = getattr(graph, "checkpointer", None)
+    if not isinstance(saver, HoldfastSaver):
+        raise InvalidArgument("graph", "must be compiled with checkpointer=HoldfastSaver(hf)")
+    channel = graph.channels.get("messages")
+    if channel is None or isinstance(channel, LastValue):
+        raise InvalidArgument("graph", 'must have "messages" with a reducer, as in MessagesState')
+    _refuse(input or {}, ["messages"], "input.")
+    _refuse(configurable_of(config), OWN_KEYS, "config.configurable.")
+    _refuse(options, STREAMING)
+    return await answer(task, _Chat(task, graph, saver, {**(input or {})}, config or {}, options))

@@ -1,0 +1,317 @@
+"""What is particular to the chat worker of LangGraph. See also test_chat_workers.py."""
+
+import operator
+from contextlib import contextmanager
+from decimal import Decimal
+from typing import Annotated, TypedDict
+
+import pytest
+from langchain.tools import ToolRuntime
+from langchain_core.language_models import FakeListChatModel
+from langchain_core.messages import AIMessage, RemoveMessage, ToolMessage
+from langgraph.checkpoint.memory import InMemorySaver
+from langgraph.config import get_stream_writer
+from langgraph.graph import START, MessagesState, StateGraph
+from langgraph.prebuilt import ToolNode
+from langgraph.runtime import Runtime
+from langgraph.types import Command, Send, interrupt
+
+from chat_lib import Assistant, Call, Chat, count_events_read
+from cluster import until
+from holdfast_client import Release
+from holdfast_client.ai import chat_thread_id
+from holdfast_client.ai._calls import INTERRUPTED
+from holdfast_client.langgraph import HoldfastSaver, answer_chat
+from steps_lib import working
+
+THREAD = {"configurable": {"thread_id": chat_thread_id("chat")}}
+
+
+class State(MessagesState):
+    cart: Annotated[list, operator.add]
+
+
+@pytest.fixture
+def assistant(hf):
+    return Assistant(hf)
+
+
+@contextmanager
+def chatting(hf, graph, **options):
+    async def answer(task):
+        return await answer_chat(task, graph, **options)
+
+    with working(hf, answer):
+        yield Chat(hf)
+
+
+def graph_of(hf, *nodes, state=State, **options):
+    builder = StateGraph(state).add_sequence(nodes).add_edge(START, nodes[0].__name__)
+    return builder.compile(**{"checkpointer": HoldfastSaver(hf), **options})
+
+
+def shop_of(assistant):
+    """Puts each question into the cart, and answers with the cart."""
+
+    async def shop(state):
+        await assistant.reach("shop")
+        return {"cart": [state["messages"][-1].text]}
+
+    async def reply(state):
+        return {"messages": [await assistant.langchain_model().ainvoke("+".join(state["cart"]))]}
+
+    return graph_of(assistant.hf, shop, reply)
+
+
+def texts_in(graph):
+    return [message.text for message in graph.get_state(THREAD).values["messages"]]
+
+
+def say(state):
+    return {"messages": [AIMessage("Done")]}
+
+
+def test_a_graph_that_would_forget_the_chat_is_refused(hf):
+    class Overwriting(TypedDict):
+        messages: list
+
+    fitting = graph_of(hf, say)
+    for graph, options, words in (
+        (graph_of(hf, say, checkpointer=None), {}, "checkpointer=HoldfastSaver(hf)"),
+        (graph_of(hf, say, checkpointer=InMemorySaver()), {}, "checkpointer=HoldfastSaver(hf)"),
+        (graph_of(hf, say, state=Overwriting), {}, '"messages" with a reducer'),
+        (fitting, {"config": THREAD}, "config.configurable.thread_id is set by"),
+        (fitting, {"input": {"messages": []}}, "input.messages is set by"),
+        (fitting, {"durability": "exit"}, "durability is set by"),
+    ):
+        with chatting(hf, graph, **options) as chat:
+            chat.send("go")
+            assert words in chat.wait("failed").error.message
+
+
+def test_the_input_the_config_and_the_options_reach_the_graph(hf):
+    def reply(state, config, runtime: Runtime):
+        given = *state["cart"], config["configurable"]["tone"], runtime.context["shop"]
+        return {"messages": [("ai", " ".join(given))]}
+
+    options = {"config": {"configurable": {"tone": "b"}}, "context": {"shop": "c"}}
+    with chatting(hf, graph_of(hf, reply), input={"cart": ["a"]}, **options) as chat:
+        assert chat.ask("go") == ["a b c"]
+    [thread] = HoldfastSaver(hf).threads()
+    assert (thread.thread_id, thread.user_id) == ("ai-chat.chat", "ann")
+
+
+def test_the_state_lasts_and_forks_for_a_regeneration_or_an_edit(hf, assistant):
+    with chatting(hf, graph := shop_of(assistant)) as chat:
+        chat.ask("a")
+        assert chat.ask("b") == ["Half and a+b"]
+        chat.rewind(3)
+        chat.start(chat.messages()[-1]["id"])
+        chat.wait()
+        assert chat.last() == ["Half and a+b"]
+        chat.rewind(2)
+        assert chat.ask("c") == ["Half and a+c"]
+        assert texts_in(graph) == ["a", "Half and a", "c", "Half and a+c"]
+        chat.rewind(0)
+        assert chat.ask("d") == ["Half and d"]
+    assert (texts_in(graph), assistant.count("shop")) == (["d", "Half and d"], 5)
+
+
+def test_the_application_can_update_the_state_between_turns(hf, assistant):
+    with chatting(hf, graph := shop_of(assistant)) as chat:
+        chat.ask("a")
+        for item in "xy":
+            graph.update_state(THREAD, {"cart": [item]}, as_node="reply")
+        assert chat.ask("b") == ["Half and a+x+y+b"]
+
+
+def test_the_log_is_read_only_back_to_the_mark(hf, assistant, monkeypatch):
+    counts = count_events_read(monkeypatch)
+    with chatting(hf, assistant.graph()) as chat:
+        chat.add_turns(300)
+        chat.ask("a")
+        assert sum(counts) == 601
+        counts.clear()
+        chat.ask("b")
+    assert (counts, len(assistant.prompts[-1])) == ([2], 603)
+
+
+def test_a_lost_thread_is_rebuilt_from_the_log_also_in_a_second_attempt(hf, assistant):
+    with chatting(hf, assistant.graph()) as chat:
+        chat.ask("read")
+        chat.ask("b")
+        before = assistant.prompts[-1]
+        HoldfastSaver(hf).delete_idle(0)
+        assistant.responds([Call("look")], [Release()], ["Done"])
+        assert chat.ask("c") == ["look output-available", "Done"]
+    expected = [*before, "text: Half and b", "user: c", "call: look", "result: seen"]
+    assert (assistant.prompts[-1], assistant.count("look")) == (expected, 1)
+
+
+def test_an_approval_without_its_checkpoint_has_expired(hf, assistant):
+    with chatting(hf, assistant.graph()) as chat:
+        chat.ask("pay")
+        HoldfastSaver(hf).delete_idle(0)
+        chat.decide(True)
+        assert chat.wait("failed").error.message == "the approval request has expired"
+        assert chat.ask("b") == ["Half and b"]
+    assert assistant.count("pay") == 0
+
+
+@pytest.mark.parametrize("mode", ["batched", "per_call"])
+def test_each_decision_reaches_its_call_also_in_a_second_attempt(hf, assistant, mode):
+    calls = [Call("pay", id="a"), Call("look", id="b"), Call("pay", id="c"), Call("refund", id="d")]
+    assistant.responds(calls, [Release()], [Call("pay", id="a")], ["Done"])
+    with chatting(hf, assistant.graph(interrupt_mode=mode)) as chat:
+        asked = chat.ask("go")
+        looked = "look input-available" if mode == "batched" else "look output-available"
+        assert asked[:2] == ["pay approval-requested", looked]
+        chat.decide(False, True, True)
+        chat.wait()
+        chat.decide(True)
+        chat.wait()
+    ended = [f"{name} output-available" for name in ("look", "pay", "refund", "pay")]
+    assert chat.last() == ["pay output-denied", *ended, "Done"]
+    assert [*map(assistant.count, ["look", "pay", "refund"])] == [1, 2, 1]
+
+
+def test_any_other_interrupt_is_a_call_that_returns_the_decision(hf):
+    def confirm(state):
+        answers = interrupt({"price": Decimal("1.5")}), interrupt("Sure?")
+        return {"messages": [AIMessage(str(answers))]}
+
+    with chatting(hf, graph_of(hf, confirm)) as chat:
+        assert chat.ask("go") == ["interrupt approval-requested"]
+        assert chat.messages()[-1]["parts"][0]["input"] == {"price": "1.5"}
+        for approved in True, False:
+            chat.decide(approved)
+            chat.wait()
+    assert chat.last() == ["interrupt output-available", "interrupt output-denied", "(True, False)"]
+
+
+def test_an_approval_in_a_subgraph_resumes_it(hf, assistant):
+    builder = StateGraph(MessagesState).add_node("agent", assistant.graph(is_subgraph=True))
+    graph = builder.add_edge(START, "agent").compile(checkpointer=HoldfastSaver(hf))
+    with chatting(hf, graph) as chat:
+        assert chat.ask("pay") == ["interrupt approval-requested"]
+        chat.decide(True)
+        chat.wait()
+    assert chat.last() == ["interrupt output-available", "pay output-available", "Half and pay"]
+    assert assistant.count("pay") == 1
+
+
+@pytest.mark.parametrize(
+    "breakpoint", [{"interrupt_before": ["pay"]}, {"interrupt_after": ["say"]}]
+)
+def test_a_breakpoint_fails_the_task_and_is_never_passed(hf, assistant, breakpoint):
+    async def pay(state):
+        await assistant.reach("pay")
+
+    with chatting(hf, graph_of(hf, say, pay, **breakpoint)) as chat:
+        chat.send("go")
+        assert "interrupt()" in chat.wait("failed").error.message
+        chat.retry("failed")
+    assert assistant.count("pay") == 0
+
+
+def test_a_tool_that_finished_beside_a_stopped_one_keeps_its_update(hf, assistant):
+    def add(runtime: ToolRuntime) -> Command:
+        """A tool."""
+        result = ToolMessage("added", tool_call_id=runtime.tool_call_id)
+        return Command(update={"cart": ["tea"], "messages": [result]})
+
+    async def model(state):
+        return {"messages": [await assistant.langchain_model().ainvoke(state["messages"])]}
+
+    def each_call(state):
+        return [Send("tools", [call]) for call in state["messages"][-1].tool_calls]
+
+    builder = StateGraph(State).add_node(model).add_node(ToolNode([add, *assistant.tools()]))
+    builder.add_edge(START, "model").add_conditional_edges("model", each_call)
+    graph = builder.add_edge("tools", "model").compile(checkpointer=HoldfastSaver(hf))
+    assistant.responds([Call("add"), Call("look")], [Release()], ["Done"])
+    assistant.hold("look")
+    with chatting(hf, graph) as chat:
+        chat.send("go")
+        until(lambda: graph.get_state(THREAD).values.get("cart"))
+        chat.shows("added")
+        chat.stop()
+        assert chat.ask("next") == ["Done"]
+    assert graph.get_state(THREAD).values["cart"] == ["tea"]
+    assert texts_in(graph) == ["go", "", "added", INTERRUPTED, "next", "Done"]
+
+
+def test_a_retry_after_a_stop_runs_the_approved_tool_that_was_abandoned(hf, assistant):
+    with chatting(hf, assistant.graph()) as chat:
+        chat.ask("pay")
+        assistant.hold("pay")
+        chat.decide(True)
+        assistant.has_begun("pay")
+        chat.stop()
+        assert chat.last() == ["pay output-error"]
+        assistant.release("pay")
+        chat.retry()
+    assert chat.last() == ["pay output-available", "Half and pay"]
+
+
+def test_a_failure_keeps_the_text_that_has_reached_the_state(hf):
+    errors = [ValueError()] * 3
+
+    def flaky(state):
+        if errors:
+            raise errors.pop()
+        return {"messages": [AIMessage("Again")]}
+
+    with chatting(hf, graph := graph_of(hf, say, flaky)) as chat:
+        chat.send("go")
+        chat.wait("failed")
+        assert chat.last() == ["Done"]
+        chat.retry()
+    assert (chat.last(), texts_in(graph)) == (["Done", "Again"], ["go", "Done", "Again"])
+
+
+def test_tokens_and_custom_data_are_only_a_preview(hf, assistant):
+    async def route(state):
+        await FakeListChatModel(responses=["x"]).ainvoke("?")
+        await FakeListChatModel(responses=["y"]).ainvoke("?", {"tags": ["nostream"]})
+        get_stream_writer()("another event")
+        get_stream_writer()({"type": "data-status", "data": "routed"})
+        await assistant.reach("route")
+
+    assistant.hold("route")
+    with chatting(hf, graph_of(hf, route, say)) as chat:
+        chat.send("go")
+        [chunks] = chat.shows("routed")
+        assistant.release("route")
+        chat.wait()
+    assert [chunk["delta"] for chunk in chunks if "delta" in chunk] == ["x"]
+    assert chunks[-1] == {"type": "data-status", "data": "routed", "transient": True}
+    assert [part["type"] for part in chat.messages()[-1]["parts"]] == ["step-start", "text"]
+
+
+@pytest.mark.parametrize(
+    ("change", "stored"),
+    [
+        (lambda messages: [AIMessage("***", id=messages[-1].id)], ["***"]),
+        (lambda messages: [RemoveMessage(messages[-1].id), AIMessage("No")], ["No"]),
+        (lambda messages: [RemoveMessage(each.id) for each in messages], ["Done"]),
+    ],
+    ids=["replaced", "retracted", "trimmed"],
+)
+def test_the_answer_follows_a_node_that_changes_it(hf, change, stored):
+    def guard(state):
+        return {"messages": change(state["messages"])}
+
+    with chatting(hf, graph_of(hf, say, guard)) as chat:
+        assert chat.ask("go") == stored
+
+
+def test_an_image_of_the_model_is_a_file(hf):
+    def draw(state):
+        image = {"type": "image", "base64": "AAAA", "mime_type": "image/png"}
+        return {"messages": [AIMessage([image])]}
+
+    with chatting(hf, graph_of(hf, draw)) as chat:
+        chat.ask("go")
+    file = {"type": "file", "mediaType": "image/png", "url": "data:image/png;base64,AAAA"}
+    assert chat.messages()[-1]["parts"][1:] == [file]
