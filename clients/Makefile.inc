@@ -108,6 +108,7 @@ clients_tests = \
 	clients/typescript/test/full/children.test.js \
 	clients/typescript/test/full/example-balancer.test.js \
 	clients/typescript/test/full/example-outage.test.js \
+	clients/typescript/test/full/example-page.test.js \
 	clients/typescript/test/full/example.test.js \
 	clients/typescript/test/full/express-session.test.js \
 	clients/typescript/test/full/failover.test.js \

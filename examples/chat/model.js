@@ -35,7 +35,7 @@ async function* remote(messages, stop) {
 
 async function* fake(messages, signal) {
   const text = [
-    `You wrote: “${messages.at(-1).content.slice(0, 200)}”`,
+    `You wrote: “${[...messages.at(-1).content].slice(0, 200).join('')}”`,
     ...messages[0].content.split('\n').slice(1),
     'I am the built-in fake model, and I write slowly so that you have time to break things. Reload this page, ' +
       'open it in a second tab, or kill the leader: this answer continues. Kill the worker, and the next one ' +

@@ -19,6 +19,7 @@ from holdfast_client.langgraph import HoldfastSaver
 
 MODEL_TIMEOUT_S = 300
 ROLES = {"question": "human", "answer": "ai", "digest": "ai"}
+REMEMBER = re.compile(r"(?is)remember[\s,:]+(that([\s,:]+|[.!?]*$))?(?P<note>.*)")
 FAKE = (
     "I am a LangGraph agent in Python, with a fake model that writes slowly. Stop me, or kill the "
     "leader or the worker: the chat gets exactly one answer. Set MODEL_URL for a real model."
@@ -109,16 +110,27 @@ async def run_graph(task: AsyncTask, chat: list[tuple[str, str]], draft: DraftWr
 
 
 async def answer(task: AsyncTask) -> None:
-    events = await hf.sessions.events(task.session_id, limit=500).to_list()
-    chat = [(ROLES[e.type], e.data["text"]) for e in events if e.type in ROLES and e.data["text"]]
-    question = next(text for role, text in reversed(chat) if role == "human")
-    if note := re.match(r"(?is)remember\s+(?:that\s+)?(.+)", question):
-        ask_for_approval(task, note[1])
+    chat: list[tuple[str, str]] = []
+    end = 0  # Of the last question.
+    is_answered = False
+    async for event in hf.sessions.events(task.session_id, limit=500):
+        if event.type == "question":
+            end, is_answered = len(chat) + 1, False
+        elif event.type == "answer":
+            del chat[end:]  # Of several answers to one question, the last one counts.
+            is_answered = True
+        if event.type in ROLES and event.data["text"]:
+            chat.append((ROLES[event.type], event.data["text"]))
+    del chat[end:]
+    if (match := REMEMBER.match(chat[-1][1])) and match["note"]:
+        ask_for_approval(task, match["note"])
         return
     draft = task.draft()
     try:
         data = {"text": await run_graph(task, chat, draft), "stopped": False}
     except asyncio.CancelledError:  # If the task was stopped, keep the partial answer.
+        if is_answered:  # Half an answer does not replace an earlier one.
+            return
         data = {"text": "".join(draft.parts), "stopped": True}
     task.effects.sessions.append(
         task.session_id, [{"id": draft.id, "type": "answer", "data": data}]
@@ -136,10 +148,18 @@ def ask_for_approval(task: AsyncTask, note: str) -> None:
         session_id=task.session_id,
         user_id=task.user_id,
         lane=None,
+        retention_ms=60_000,
     )
     data = {"text": f"May I remember this in all your chats?\n“{note}”", "approval": approval}
     task.effects.sessions.append(task.session_id, [{"type": "answer", "data": data}])
 
 
+async def handle(task: AsyncTask) -> None:
+    if task.type == "forget":  # The user has deleted a chat.
+        await saver.adelete_thread(task.payload)
+    else:
+        await answer(task)
+
+
 logging.basicConfig()
-hf.worker("langgraph", answer, concurrency=32, ttl_ms=5000).run()
+hf.worker("langgraph", handle, concurrency=32, ttl_ms=5000).run()

@@ -16,6 +16,7 @@ from contextlib import ExitStack, closing, contextmanager, suppress
 from datetime import timedelta
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from uuid import uuid4
 
 import pytest
 
@@ -168,11 +169,11 @@ class Example:
 class Chat:
     def __init__(self, example, question):
         self.example, self.hf = example, example.hf
-        self.id = example.send("chats", text=question)["id"]
+        self.id = example.send("chats", id=str(uuid4()), text=question)["id"]
         self.do("ask", text=question)
 
     def do(self, action, **body):
-        self.example.send(f"chats/{self.id}/{action}", **body)
+        self.example.send(f"chats/{self.id}/{action}", id=str(uuid4()), **body)
 
     def await_draft(self, start):
         def watch():
@@ -261,15 +262,16 @@ def test_stop_keeps_the_half_answer_and_regenerate_replaces_an_answer(example, m
 
     chat.do("regenerate")
     chat.await_draft("Answer 2")
-    chat.do("ask", text="Two")  # It stops the answer.
+    chat.do("ask", text="Two")  # It stops the regeneration.
     finish(chat, model, 3)
     assert chat.log()[-1] == {"text": "Answer 3 ends", "stopped": False}
 
     chat.do("regenerate")
     finish(chat, model, 4)
-    assert chat.texts() == chat.thread() == ["One", "Answer 2", "Two", "Answer 4 ends"]
+    assert chat.texts() == ["One", "Answer 1", "Two", "Answer 3 ends", "Answer 4 ends"]
+    assert chat.thread() == ["One", "Answer 1", "Two", "Answer 4 ends"]
     inputs = [request[1:] for request in model.requests]
-    assert inputs == [["One"]] * 2 + [["One", "Answer 2", "Two"]] * 2
+    assert inputs == [["One"]] * 2 + [["One", "Answer 1", "Two"]] * 2
 
 
 def test_a_task_that_is_tried_again_adds_no_input_twice(example, model):

@@ -1,6 +1,7 @@
 // examples/chat in Chromium. Its pages, its server and its worker reach the nodes only through deploy/haproxy.cfg.
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -90,7 +91,7 @@ export class BalancedChat {
     const { url, ca } = await this.#startBalancer()
     const variables = `export HOLDFAST_ENDPOINTS=${url} PAGE_ENDPOINTS=${url} HOLDFAST_CA='${ca}'\n`
     appendFileSync(join(example.directory, 'env'), variables)
-    process.kill(this.#pidOf('/server.js'), 'SIGKILL') // tools/run-example restarts both with these variables.
+    process.kill(example.pidsWith('/server.js')[0], 'SIGKILL') // tools/run-example restarts both with these variables.
     process.kill(example.pidOf('worker'), 'SIGKILL')
     await until(() => example.process.output.includes('server stopped'))
     await until(() => fetch(example.url, { method: 'HEAD' }).catch(() => false))
@@ -120,13 +121,13 @@ export class BalancedChat {
    * tab shows the text whole and once. Returns the longest pause in any tab, and how often the model was asked.
    */
   async freezeDuringAnswer(nodes, words) {
-    const { id } = await this.#post('chats', { text: 'Count' })
+    const { id } = await this.#post('chats', { id: randomUUID(), text: 'Count' })
     const { tabs, node } = await this.#openTabs(id, nodes)
     const allShow = (selector, hasText) => Promise.all(tabs.map((tab) => tab.locator(selector, { hasText }).waitFor()))
     this.#model.begin()
-    await this.#post(`chats/${id}/ask`, { text: 'Count' })
+    await this.#post(`chats/${id}/ask`, { id: randomUUID(), text: 'Count' })
     await allShow('.draft', '[5]')
-    const pid = this.#pidOf(`--name\0${node.name}\0`)
+    const [pid] = this.#example.pidsWith(`--name\0${node.name}\0`)
     process.kill(pid, 'SIGSTOP')
     try {
       await allShow('.draft', `[${this.#model.words.length + words}]`)
@@ -192,18 +193,5 @@ export class BalancedChat {
     const response = await this.#context.request.post(`/api/${path}`, { data, headers: { connection: 'close' } })
     assert.ok(response.ok(), await response.text())
     return response.json()
-  }
-
-  /** The child of tools/run-example whose command line has this text. */
-  #pidOf(text) {
-    const { pid } = this.#example.process
-    for (const child of read(`/proc/${pid}/task/${pid}/children`).trim().split(' ')) {
-      try {
-        if (read(`/proc/${child}/cmdline`).includes(text)) return Number(child)
-      } catch (error) {
-        if (!['ENOENT', 'ESRCH'].includes(error.code)) throw error // Its short commands can end meanwhile.
-      }
-    }
-    assert.fail(`the example has no process with ${text}`)
   }
 }

@@ -72,8 +72,8 @@ test('every question of an outage is answered once', async (t) => {
   const chats = new Map()
   for (let i = 0; i < QUESTIONS; i++) {
     const text = `question ${i}`
-    chats.set(text, (await post('chats', { text })).id)
-    await post(`chats/${chats.get(text)}/ask`, { text })
+    chats.set(text, (await post('chats', { id: example.hf.newId(), text })).id)
+    await post(`chats/${chats.get(text)}/ask`, { id: example.hf.newId(), text })
   }
   const patient = await askInNewTab(ann, example.url, 'patient')
   await patient.reload()

@@ -8,64 +8,17 @@ import { after, test } from 'node:test'
 import { Holdfast } from 'holdfast-client'
 
 import { takePort, until } from '../lib/cluster.js'
+import { ask, chatOf, click, newChat, showsAlert, showsDraft, usersOf } from '../lib/example-page.js'
 import { Example, launchBrowser, startModel } from '../lib/example.js'
 
 const browser = await launchBrowser()
 const example = new Example()
 const model = await startModel()
 const PORT = await takePort()
+const { signIn, logOf, newestTask, endsWith } = usersOf(example, browser)
 let ann
 
 after(() => Promise.all([browser.close(), example.stop()]))
-
-async function signIn(name, tab) {
-  const page = tab ?? (await browser.newPage())
-  page.setDefaultTimeout(120_000)
-  await page.goto(example.url)
-  await page.getByLabel('Name').fill(name)
-  await page.getByLabel('Password').fill(`password of ${name}`)
-  await page.keyboard.press('Enter')
-  await page.getByText('What can I help with?').waitFor()
-  return page
-}
-
-const chatOf = (page) => new URL(page.url()).hash.slice(1)
-const logOf = (page) => example.hf.sessions.events(chatOf(page)).toArray()
-const click = (page, name) => page.getByRole('button', { name }).click()
-const showsDraft = (page, text = /You wrote|Answer \d/) => page.locator('.draft', { hasText: text }).waitFor()
-const showsAlert = (page, text) => page.getByRole('alert').getByText(text).waitFor()
-const newestTask = async (page) =>
-  (await example.hf.tasks.list({ session_id: chatOf(page), order: 'desc' }).toArray(1))[0]
-
-async function ask(page, text) {
-  await page.getByRole('textbox').fill(text)
-  await page.keyboard.press('Enter')
-  await page.locator('.question', { hasText: text }).waitFor()
-}
-
-async function newChat(page, text) {
-  await page.getByRole('link', { name: 'New chat' }).click()
-  await page.getByText('What can I help with?').waitFor()
-  await ask(page, text)
-}
-
-/** Waits until the page has these events and no draft, and checks that they are the log. Returns their data. */
-async function endsWith(page, ...types) {
-  const shown = () =>
-    page.locator('article').evaluateAll((all) => all.map((it) => [it.className, it.firstChild.textContent]))
-  await until(async () => (await shown()).map(([type]) => type).join() === types.join())
-  const log = await logOf(page)
-  assert.deepEqual(
-    await shown(),
-    log.map(({ type, data }) => [type, data.text]),
-  )
-  const stream = example.hf.sessions.follow(chatOf(page))
-  for await (const frame of stream) {
-    assert.notEqual(frame.type, 'draft')
-    if (frame.type === 'task') break
-  }
-  return log.map(({ data }) => data)
-}
 
 /** `finish` lets the model end its answers, and `whole` matches one that has ended. */
 function testFaults(name, finish, whole) {
@@ -161,7 +114,7 @@ test('Ctrl-C stops everything, and the next start has the chats and the login', 
 
 testFaults('a model at MODEL_URL', model.finish, /^Answer \d+: <b>grüße<\/b> 🙂 end$/)
 
-test('stop keeps the half answer, and regenerate replaces it', async () => {
+test('stop keeps the half answer, and the model gets it', async () => {
   await newChat(ann, '<img src=x onerror=alert(1)>')
   await showsDraft(ann)
   await ann.reload()
@@ -173,12 +126,11 @@ test('stop keeps the half answer, and regenerate replaces it', async () => {
 
   await click(ann, 'Regenerate')
   await showsDraft(ann)
-  await ask(ann, 'Never mind') // It stops the answer.
+  await ask(ann, 'Never mind') // It stops the regeneration.
   await showsDraft(ann)
   model.finish()
   const [question, stopped, , whole] = await endsWith(ann, 'question', 'answer', 'question', 'answer')
-  assert.notEqual(stopped.text, half.text)
-  assert.deepEqual([stopped.stopped, whole.stopped], [true, false])
+  assert.deepEqual([stopped, whole.stopped], [half, false])
   const { messages, ...request } = model.requests.at(-1)
   assert.deepEqual(request, {
     url: '/v1/chat/completions',
@@ -302,12 +254,18 @@ test('an approval outlives its worker, and only one of two decisions counts', as
 
 test('a schedule writes the digest', async () => {
   await ann.getByLabel('Digest').selectOption('Digest daily at 9:00')
+  await click(ann, 'Save')
   await ann.getByRole('heading', { name: 'Digest' }).waitFor()
   await example.hf.schedules.patch('digest-ann', { cron: '@every 1s' })
   const [digest] = await endsWith(ann, 'digest')
   assert.match(digest.text, /• What do I like\? \(2 messages\)/)
   await ann.getByLabel('Digest').selectOption('No digest')
+  await click(ann, 'Save')
   await until(async () => (await example.hf.schedules.get('digest-ann')) === undefined)
+  ann.once('dialog', (dialog) => dialog.accept())
+  await click(ann, 'Delete')
+  await ann.getByText('What can I help with?').waitFor()
+  assert.equal((await example.hf.sessions.get('digest-ann')).event_count, 0)
 })
 
 test("a user cannot reach another's chats, and bad input is refused", async () => {
@@ -326,7 +284,7 @@ test("a user cannot reach another's chats, and bad input is refused", async () =
   for (const action of ['ask', 'regenerate', 'stop', 'decide']) {
     await answers(bob, `${chat}/${action}`, { text: 'x', approval, approved: true }, 404)
   }
-  const own = await answers(bob, 'chats', { text: 'x'.repeat(8000) }, 200)
+  const own = await answers(bob, 'chats', { id: example.hf.newId(), text: 'x'.repeat(8000) }, 200)
   await answers(bob, `chats/${own.id}/decide`, { approval, approved: true }, 404)
   await bob.goto(ann.url())
   await bob.getByText('not one of yours').waitFor()
@@ -338,12 +296,13 @@ test("a user cannot reach another's chats, and bad input is refused", async () =
   await assert.rejects(asBob.sessions.append(own.id, [{ type: 'answer', data: {} }]), { status: 403 })
 
   for (const text of [' ', 7, 'x'.repeat(8001)]) await answers(ann, `${chat}/ask`, { text }, 400, /1 to 8000/)
+  await answers(ann, `${chat}/ask`, { id: 7, text: 'x' }, 400, /UUID/)
   await answers(ann, `${chat}/ask`, Buffer.from('{'), 400, /JSON/)
   await answers(ann, 'chats/a%20b/ask', { text: 'x' }, 400, /id must be/)
   await answers(ann, `${chat}/regenerate`, {}, 409, /nothing to regenerate/)
   await answers(ann, `${chat}/decide`, { approval, approved: 'yes' }, 400, /true or false/)
   await answers(ann, `${chat}/decide`, { approval, approved: false }, 200)
-  await answers(ann, `${chat}/decide`, { approval, approved: true }, 409, /signal|finished|ended/)
+  await answers(ann, `${chat}/decide`, { approval, approved: true }, 409, /already decided/)
   await answers(ann, 'digest', { cron: '@every 1s' }, 400, /every minute/, 'PUT')
   await answers(ann, 'digest', { cron: '0 9 * * *', time_zone: 'Mars' }, 400, /zone/, 'PUT')
   await answers(bob, 'login', { name: 'Ann', password: 'password of bob' }, 403, /wrong/)

@@ -216,10 +216,10 @@ test('examples/chat', async (t) => {
     await browser(200, 'POST', 'login', { name, password: `password of ${name}` })
     await browser(200, 'PUT', 'digest', { cron: '0 9 * * *', time_zone: 'UTC' })
     await hf.schedules.patch(`digest-${name}`, { paused: true })
-    return (await browser(200, 'POST', 'chats', { text: note })).id
+    return (await browser(200, 'POST', 'chats', { id: hf.newId(), text: note })).id
   }
   async function askToRemember(browser, id, note) {
-    await browser(200, 'POST', `chats/${id}/ask`, { text: `Remember ${note}` })
+    await browser(200, 'POST', `chats/${id}/ask`, { id: hf.newId(), text: `Remember ${note}` })
     const tasks = () => hf.tasks.list({ session_id: id, order: 'desc' }).toArray(1)
     return (await until(async () => (await tasks()).find(({ suspended_on }) => suspended_on))).id
   }
@@ -238,6 +238,8 @@ test('examples/chat', async (t) => {
       for (const action of ['ask', 'regenerate', 'stop', 'decide']) {
         await bob(404, 'POST', `chats/${id}/${action}`, { text: 'repeat this chat', approval: open, approved: true })
       }
+      await bob(404, 'DELETE', `chats/${id}`)
+      await bob(id === chat ? 409 : 400, 'POST', 'chats', { id, text: 'Mine' })
       assert.equal(await page.sessions.get(id), undefined)
       await assert.rejects(page.sessions.follow(id).next(), { status: 404 })
     }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
@@ -30,9 +30,10 @@ export function launchBrowser() {
 export class Example {
   directory = mkdtempSync(join(tmpdir(), 'holdfast-example.'))
 
-  /** `tree` is the checkout whose example runs. */
-  constructor(tree = TOP) {
+  /** `tree` is the checkout whose example runs. With the interpreter `python`, the LangGraph agent answers. */
+  constructor(tree = TOP, python = undefined) {
     this.tree = tree
+    this.python = python
     process.once('exit', (status) => {
       if (status === 0 && !process.exitCode) rmSync(this.directory, { recursive: true })
       else console.error(`the logs and the data are in ${this.directory}`)
@@ -47,6 +48,7 @@ export class Example {
       join(this.tree, 'tools/run-example'),
       dirname(process.env.HOLDFASTD),
       this.directory,
+      ...(this.python ? [this.python] : []),
     ]
     const env = { ...process.env, MODEL_URL: '', MODEL: '', MODEL_KEY: '', ...variables }
     const child = Object.assign(spawn('setpriv', words, { env }), { output: '' })
@@ -82,6 +84,20 @@ export class Example {
     return Number([...this.process.output.matchAll(new RegExp(`kill -9 (\\d+) +# the ${name}`, 'g'))].at(-1)[1])
   }
 
+  /** The children of tools/run-example whose command lines have this text. */
+  pidsWith(text) {
+    const { pid } = this.process
+    const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim().split(' ').map(Number)
+    return children.filter((child) => {
+      try {
+        return readFileSync(`/proc/${child}/cmdline`, 'utf8').includes(text)
+      } catch (error) {
+        if (!['ENOENT', 'ESRCH'].includes(error.code)) throw error
+        return false // Its short commands can end meanwhile.
+      }
+    })
+  }
+
   /** Returns when it was started again. */
   async kill(name) {
     const { length } = this.process.output
@@ -114,6 +130,7 @@ export async function startModel() {
     url: `http://127.0.0.1:${server.address().port}/v1`,
     requests: [],
     status: 200,
+    isAnswering: () => waiting.some((res) => !res.destroyed),
     finish: () =>
       waiting.splice(0).forEach((res) => res.end(`${chunk({ content: ' 🙂 end' }, 'stop')}data: [DONE]\n\n`)),
     hangUp: (last) => waiting.splice(0).forEach((res) => res.end(last && `data: ${JSON.stringify(last)}\n\n`)),
