@@ -1,4 +1,4 @@
-"""The code of docs/fastapi.md and docs/opentelemetry.md, as it is printed."""
+"""The code of docs/fastapi.md, docs/opentelemetry.md and the recipe for tenants, as printed."""
 
 import json
 import os
@@ -13,6 +13,7 @@ import httpx
 import pytest
 
 from cluster import PATIENCE_S, Cluster, take_port, until
+from holdfast_client import Holdfast
 
 PACKAGE = Path(__file__).parents[2]
 FASTAPI = (PACKAGE / "docs/fastapi.md").read_text()
@@ -116,3 +117,36 @@ def test_a_trace_continues_from_the_creator_of_a_task_to_its_handler(hf):
 def test_the_code_passes_mypy(files, monkeypatch):
     monkeypatch.setenv("MYPYPATH", str(PACKAGE / "src"))
     run([sys.executable, "-m", "mypy", "--strict", "."], check=True)
+
+
+def test_a_worker_for_each_tenant_starts_and_stops_without_disturbing_the_others(hf):
+    page = (PACKAGE / "../../docs/workers.md").read_text()
+    code = re.search(r"(?s)## Tenants.*?```python\n(.*?)```", page)[1]
+    Path("main.py").write_text(code.replace("sleep(5)", "sleep(0.1)"))
+    Path("tenants.py").write_text(
+        "import os\nasync def list_tenants(): return {*os.listdir('all')}"
+    )
+
+    def add(name):
+        hf.request("PUT", f"/v1/namespaces/{name}")
+        Path("all", name).mkdir(parents=True, exist_ok=True)
+        return Holdfast(namespace=name)
+
+    def assert_served(tenant):
+        task = tenant.tasks.wait(tenant.tasks.create("greeter").id, wait_ms=1000 * PATIENCE_S)
+        assert task.result == f"Hello from {tenant.namespace}"
+
+    deleted, leaving = add("deleted"), add("leaving")
+    with running(sys.executable, "main.py", stderr=PIPE) as program:
+        assert_served(deleted)
+        assert_served(leaving)
+        assert_served(staying := add("staying"))
+        hf.request("DELETE", "/v1/namespaces/deleted")
+        assert any("the worker for deleted has failed" in line for line in program.stderr)
+        assert_served(add("deleted"))
+        Path("all/leaving").rmdir()
+        until(lambda: leaving.agents.get("greeter").instances == 0)
+        assert_served(staying)
+        program.terminate()
+        program.communicate(timeout=PATIENCE_S)
+    assert (program.returncode, staying.agents.get("greeter").instances) == (0, 0)
