@@ -56,6 +56,7 @@ clients_tests = \
 	clients/python/tests/full/_sync/test_methods.py \
 	clients/python/tests/full/test_chat_langgraph.py \
 	clients/python/tests/full/test_chat_pydantic_ai.py \
+	clients/python/tests/full/test_chat_route.py \
 	clients/python/tests/full/test_chat_workers.py \
 	clients/python/tests/full/test_children.py \
 	clients/python/tests/full/test_crashes.py \
@@ -95,8 +96,8 @@ clients_tests = \
 	clients/typescript/test/full/ai-outages.test.js \
 	clients/typescript/test/full/ai-pages.test.js \
 	clients/typescript/test/full/ai-progress.test.js \
+	clients/typescript/test/full/ai-python-page.test.js \
 	clients/typescript/test/full/ai-python-route.test.js \
-	clients/typescript/test/full/ai-python.test.js \
 	clients/typescript/test/full/ai-silence.test.js \
 	clients/typescript/test/full/ai-stops.test.js \
 	clients/typescript/test/full/ai-streams.test.js \

@@ -20,6 +20,7 @@ PROGRAMS = [FIRST, *(HEAD + code for code in OTHERS)]
 PYDANTIC_AI = "\n".join(
     re.findall(r"(?s)```python\n(.*?)```", (PACKAGE / "docs/pydantic-ai.md").read_text())
 )
+CHAT = re.findall(r"(?s)```python\n(.*?)```", (PACKAGE / "docs/chat.md").read_text())
 INSTALLS = re.findall(r"(?m)^ {4}(pip .*)", README)
 # None: it is a worker, which runs until it gets a signal.
 OUTPUTS = [
@@ -109,8 +110,23 @@ def test_the_page_on_pydantic_ai_runs_with_tls_and_a_token(install, tmp_path):
         assert run("python page.py", cwd=tmp_path, env=env) == 'paying\n{"pay":"paid"}\n'
 
 
+def test_the_route_needs_only_its_extra_and_a_worker_does_not_need_that(tmp_path):
+    env = install_in(tmp_path, "pip install ./holdfast_client-*.whl")
+    run("python -c 'from holdfast_client.ai import _log, chat_thread_id'", cwd=tmp_path, env=env)
+    run('pip install "$(echo ./holdfast_client-*.whl)[ai]"', cwd=tmp_path, env=env)
+    run("python -c 'from holdfast_client.ai import chat_response'", cwd=tmp_path, env=env)
+
+
+def test_mypy_reports_a_misspelled_attribute_of_an_error(tmp_path):
+    code = "from holdfast_client import HoldfastError\nHoldfastError('').stauts"
+    env = os.environ | {"MYPYPATH": str(PACKAGE / "src")}
+    command = [sys.executable, "-m", "mypy", "-c", code]
+    result = subprocess.run(command, cwd=tmp_path, env=env, capture_output=True, text=True)
+    assert 'has no attribute "stauts"' in result.stdout
+
+
 def test_the_code_of_the_readme_passes_mypy(tmp_path):
-    for i, code in enumerate([*PROGRAMS, PYDANTIC_AI]):
+    for i, code in enumerate([*PROGRAMS, PYDANTIC_AI, *CHAT]):
         (tmp_path / f"readme{i}.py").write_text(code)
     env = os.environ | {"MYPYPATH": str(PACKAGE / "src")}
     assert "Success" in run(f"{sys.executable} -m mypy --strict .", cwd=tmp_path, env=env)

@@ -21,7 +21,7 @@ PROJECT = tomllib.loads((PACKAGE / "pyproject.toml").read_text())["project"]
 # By extra: the tests, and the packages that only they need.
 TESTS = {
     "": (["_async", "_sync", "test_traps.py", "test_worker.py"], []),
-    "ai": (["full/test_chat_route.py"], ["uvicorn"]),
+    "ai": (["full/test_chat_route.py"], []),
     "langgraph": (
         [f"full/test_langgraph{part}.py" for part in ("", "_model", "_runs", "_store")],
         ["langgraph-checkpoint-conformance"],

@@ -8,6 +8,7 @@ import { test } from 'node:test'
 
 import { needsNode } from '../lib/integrations.js'
 import { PACKAGE } from '../lib/project.js'
+import { CORE, runWithPythonRoute } from '../lib/python-route/run.js'
 
 const FILES = [
   'ai',
@@ -44,4 +45,10 @@ for (const end of ['oldest', 'newest']) {
       assert.equal(status, 0, stdout + stderr)
     })
   }
+}
+
+for (const [file, pattern] of Object.entries(CORE)) {
+  test(`${file} with ai ${versionOf('newest')} and the route for Python`, { skip: needsNode(20) }, () =>
+    runWithPythonRoute(file, { pattern, loaders: [hooks], env: { AI_SDK: 'newest' } }),
+  )
 }

@@ -129,6 +129,28 @@ test('a stop of an answer also cancels the task that waits behind it', async (t)
   assert.deepEqual(await statuses(), ['cancelled', 'queued', 'queued'])
 })
 
+for (const action of ['clear', 'delete']) {
+  test(`${action} removes the chat's Python LangGraph thread, and no other`, async (t) => {
+    const app = new App(t, hf, { user: ({ headers }) => headers.get('user') })
+    const keysOf = (thread) => [`lg-py/t/${thread}/c/@/1`, `lg-py/t/${thread}/last-run`, `lg-py/threads/${thread}`]
+    const own = keysOf(`ai-chat.${app.id}`)
+    const others = [app.id, `ai-chat.${app.id}x`].flatMap(keysOf)
+    for (const key of [...own, ...others]) await hf.items.put(key, {})
+    async function keysAfter(user, status, seen_seq = 0) {
+      const url = `http://127.0.0.1/?chat=${app.id}&chat_action=${action}&from_seq=0&seen_seq=${seen_seq}`
+      assert.equal((await app.route(new Request(url, { method: 'DELETE', headers: { user } }))).status, status)
+      const found = await Promise.all([...own, ...others].map((key) => hf.items.get(key)))
+      return found.flatMap((item) => item?.key ?? [])
+    }
+
+    assert.deepEqual(await keysAfter('bob', 200), [...own, ...others], 'without a session, the owner is unknown')
+    await hf.sessions.put(app.id, { user_id: 'ann' })
+    assert.deepEqual(await keysAfter('bob', 403), [...own, ...others])
+    if (action === 'clear') assert.deepEqual(await keysAfter('ann', 409, 7), [...own, ...others])
+    assert.deepEqual(await keysAfter('ann', 200), others)
+  })
+}
+
 const STOPS = {
   route: (app, user) => app.request('DELETE', '?chat=chat&chat_action=stop', { user }),
   runner: (app, ownerId) => new HoldfastRunner(app.hf).stop({ threadId: 'chat', ownerId }),

@@ -1,9 +1,8 @@
 // Each server program of the manual and the examples, as it is printed, with two users. Bob sends Ada's ids wherever a
 // page can send an id. The program for CopilotKit is in copilotkit.test.js, which installs its packages.
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -17,9 +16,11 @@ import { say, textOf } from '../lib/ai-chat.js'
 import { Cluster, KEEP_IDLE, stopServer, takePort, until } from '../lib/cluster.js'
 import { Example } from '../lib/example.js'
 import { emptyClient } from '../lib/integrations.js'
+import { blocksOf } from '../lib/interruptions/printed.js'
 import { evaluate, startPage } from '../lib/page.js'
 import { TOP } from '../lib/project.js'
 import { SECRET, assertKeptApart, browserOf } from '../lib/two-users.js'
+import { startUvicorn } from '../lib/uvicorn.js'
 
 const cluster = await Cluster.start({ size: 1 })
 const adminOf = ({ namespace }) => ({ endpoints: cluster.endpoints, namespace })
@@ -57,6 +58,26 @@ class Pool {
 const lazyRoute = (hf) =>
   evaluate(printed('docs/moving.md', 'lazy-route.mjs'), 'handler', hf, { chatHandler, userOf, pg: { Pool } })
 
+/** Serves the `app` of this module. Replaces only the function that the page leaves to its reader. */
+async function startFastApi(t, hf, module, files) {
+  const login = `
+from fastapi import Request
+from ${module} import app, current_user
+
+def user_of(request: Request) -> str:
+    return request.cookies["user"]
+
+app.dependency_overrides[current_user] = user_of
+`
+  const cwd = mkdtempSync(join(cluster.directory, 'fastapi.'))
+  mkdirSync(join(cwd, 'public'))
+  for (const [name, code] of Object.entries({ ...files, 'login.py': login })) writeFileSync(join(cwd, name), code)
+  const env = { HOLDFAST_ENDPOINTS: cluster.endpoints.join(), HOLDFAST_NAMESPACE: hf.namespace }
+  const server = await startUvicorn('login:app', { cwd, env })
+  t.after(() => server.kill('SIGKILL'))
+  return at(server.url)
+}
+
 /** Each returns a function like `fetch`. */
 const AI_ROUTES = {
   'route.js of ai.md': (hf) =>
@@ -76,6 +97,8 @@ const AI_ROUTES = {
     return direct((request) => handler(Object.assign(request, { cookies: cookiesOf(request) })))
   },
   'lazy-route.mjs of moving.md': (hf) => direct(lazyRoute(hf)),
+  'server.py of chat.md': (hf, t) =>
+    startFastApi(t, hf, 'server', { 'server.py': blocksOf('clients/python/docs/chat.md', 'python', /^# server.py/) }),
 }
 
 /** Repeats all messages of the chat. An answer to "wait" does not end. */
@@ -161,32 +184,10 @@ test('express-session.md', async (t) => {
   })
 })
 
-/** Replaces only the function that the page leaves to its reader. */
-const FASTAPI_LOGIN = `
-from fastapi import Request
-from app import app, current_user
-
-def user_of(request: Request) -> str:
-    return request.cookies["user"]
-
-app.dependency_overrides[current_user] = user_of
-`
-
 test('fastapi.md', async (t) => {
-  const [hf, port] = [await emptyClient(cluster), await takePort()]
-  const cwd = mkdtempSync(join(cluster.directory, 'fastapi.'))
-  const files = read('clients/python/docs/fastapi.md').matchAll(/^## (\w+\.\w+)$.*?^```\w+\n(.*?)^```/gms)
-  for (const [, name, code] of files) writeFileSync(join(cwd, name), code)
-  writeFileSync(join(cwd, 'login.py'), FASTAPI_LOGIN)
-  const env = {
-    HOLDFAST_ENDPOINTS: cluster.endpoints.join(),
-    HOLDFAST_NAMESPACE: hf.namespace,
-    PYTHONPATH: join(TOP, 'clients/python/src'),
-    PATH: process.env.PATH,
-  }
-  const uvicorn = [join(TOP, 'build-python/bin/python'), '-B', '-m', 'uvicorn', 'login:app', `--port=${port}`]
-  const stdio = ['ignore', 'ignore', 'inherit']
-  const send = await untilListening(t, spawn('setpriv', ['--pdeathsig=KILL', ...uvicorn], { cwd, env, stdio }), port)
+  const hf = await emptyClient(cluster)
+  const blocks = read('clients/python/docs/fastapi.md').matchAll(/^## (\w+\.\w+)$.*?^```\w+\n(.*?)^```/gms)
+  const send = await startFastApi(t, hf, 'app', Object.fromEntries(Array.from(blocks, ([, ...file]) => file)))
   const [ada, bob] = ['ada', 'bob'].map((user) => browserOf(send, { cookie: `user=${user}` }))
   async function askForRefund(browser, text) {
     const id = await browser(200, 'POST', '/chats')

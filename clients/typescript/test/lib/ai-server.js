@@ -11,6 +11,15 @@ import express from 'express'
 import { KEEP_IDLE, stopServer } from './cluster.js'
 import { PACKAGE, codeOf } from './project.js'
 
+/** Bundles a React page, whose folder must have holdfast-client installed. */
+export async function bundle(page, outdir) {
+  const alias = Object.fromEntries([
+    ...['ai', '@ai-sdk/react'].map((name) => [name, fileURLToPath(import.meta.resolve(name))]),
+    ...['react', 'react-dom'].map((name) => [name, join(PACKAGE, 'test/ai-versions/node_modules', name)]),
+  ])
+  await build({ entryPoints: [page], bundle: true, jsx: 'automatic', alias, outdir })
+}
+
 export async function listen(t, listener) {
   const server = createServer(KEEP_IDLE, listener)
   await once(server.listen(0, '127.0.0.1'), 'listening')
@@ -28,11 +37,7 @@ export async function documentedServer(cluster) {
   writeFileSync(inApp('package.json'), '{ "type": "module" }')
   writeFileSync(inApp('login.js'), "export const userOf = () => 'ann'")
   cpSync(join(PACKAGE, 'test/lib/ai-page.jsx'), inApp('main.jsx'))
-  const alias = Object.fromEntries([
-    ...['ai', '@ai-sdk/react'].map((name) => [name, fileURLToPath(import.meta.resolve(name))]),
-    ...['react', 'react-dom'].map((name) => [name, join(PACKAGE, 'test/ai-versions/node_modules', name)]),
-  ])
-  await build({ entryPoints: [inApp('main.jsx')], bundle: true, jsx: 'automatic', alias, outdir: inApp('public') })
+  await bundle(inApp('main.jsx'), inApp('public'))
   writeFileSync(inApp('public/index.html'), '<!doctype html><main></main><script src="main.js"></script>')
   process.env.HOLDFAST_ENDPOINTS = cluster.endpoints
   return (await import(inApp('server.js'))).app.use(express.static(inApp('public')))
