@@ -28,12 +28,10 @@ static bool is_below(const struct request *request, const char *route)
     return request->route != NULL && strncmp(request->route, route, strlen(route)) == 0;
 }
 
-/* Parse the response body. Returns NULL if it is empty or not JSON. */
-static json_t *parse_body(const struct response *response)
+/* Returns NULL if @body is empty or not JSON. */
+static json_t *parse(struct slice body)
 {
-    const struct buffer *body = &response->body;
-
-    return body->size == 0 ? NULL : json_loadb((const char *)body->data, body->size, 0, NULL);
+    return body.size == 0 ? NULL : json_loadb((const char *)body.data, body.size, 0, NULL);
 }
 
 static void log_and_keep(struct recorder *recorder, const struct request *request,
@@ -84,7 +82,7 @@ static void audit_tasks(struct recorder *recorder, const struct request *request
                         const struct response *response, const struct task_action *action)
 {
     struct request_record record = recorder_describe(request, response);
-    json_t *body = parse_body(response);
+    json_t *body = parse(buffer_slice(&response->body));
     const json_t *count = json_object_get(body, action->count);
     struct buffer detail = BUFFER_EMPTY;
 
@@ -115,7 +113,7 @@ static void keep_refusal(struct recorder *recorder, const struct request *reques
                          const struct response *response)
 {
     struct request_record record = recorder_describe(request, response);
-    json_t *problem = parse_body(response);
+    json_t *problem = parse(buffer_slice(&response->body));
     const char *detail = json_string_value(json_object_get(problem, "detail"));
 
     record.texts[RECORD_ACTION] = slice_of_string("refused");
@@ -125,19 +123,59 @@ static void keep_refusal(struct recorder *recorder, const struct request *reques
     json_decref(problem);
 }
 
+/* Append " name:value" if @value is a setting's number, boolean, word or null. */
+static void append_setting(struct buffer *text, const char *name, const json_t *value)
+{
+    const char *space = text->size > 0 ? " " : "";
+
+    if (json_is_integer(value)) {
+        buffer_append_format(text, "%s%s:%" JSON_INTEGER_FORMAT, space, name,
+                             json_integer_value(value));
+    } else if (json_is_boolean(value)) {
+        buffer_append_format(text, "%s%s:%s", space, name, json_is_true(value) ? "true" : "false");
+    } else if (json_is_string(value) || json_is_null(value)) {
+        buffer_append_format(text, "%s%s:%s", space, name,
+                             json_is_null(value) ? "none" : json_string_value(value));
+    }
+}
+
+/* Describe what a PATCH of a member or a namespace has set. Other fields may hold users' data. */
+static void describe_settings(const struct request *request, struct buffer *text)
+{
+    static const char *const names[] = {"drained", "role", "mode", "quotas"};
+    json_t *body = parse(request->body);
+    const char *name;
+    json_t *limit;
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        append_setting(text, names[i], json_object_get(body, names[i]));
+    }
+    json_object_foreach(json_object_get(body, "quotas"), name, limit)
+    {
+        append_setting(text, name, limit);
+    }
+    json_decref(body);
+}
+
 static void keep_administration(struct recorder *recorder, const struct request *request,
                                 const struct response *response)
 {
     struct request_record record = recorder_describe(request, response);
     const char *action = request->right == RIGHT_BACKUP ? "backup" : "administer";
+    struct buffer detail = BUFFER_EMPTY;
 
+    if (request->method == METHOD_PATCH) {
+        describe_settings(request, &detail);
+    }
     if (request->method == METHOD_DELETE && request->ns.size > 0 &&
         !is_below(request, IMPORT_ROUTE)) {
         action = "delete-namespace";
     }
     record.texts[RECORD_ACTION] = slice_of_string(action);
     record.texts[RECORD_TARGET] = request->ns.size > 0 ? request->ns : target_of(request);
+    record.texts[RECORD_DETAIL] = buffer_slice(&detail);
     activity_keep(recorder->activity, ACTIVITY_AUDITED, &record);
+    buffer_close(&detail);
 }
 
 void recorder_audit(struct recorder *recorder, const struct request *request,

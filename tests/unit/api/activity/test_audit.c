@@ -209,6 +209,18 @@ static void actions_on_many_tasks_and_administration_are_audited(void **state)
     assert_int_equal(count_in_last(f, "\"delete-namespace\",\"target\":\"shop\""), 1);
 }
 
+static void a_patch_is_audited_with_its_settings_but_not_its_metadata(void **state)
+{
+    struct api_fixture *f = *state;
+
+    (void)api_expect(f, "PATCH", NS, "",
+                     "{\"metadata\":{\"owner\":\"ann\"},\"mode\":\"read-only\","
+                     "\"quotas\":{\"max_bytes\":1024,\"max_tasks\":null}}",
+                     200, NULL);
+
+    assert_int_equal(count_audited(f, "\"mode:read-only max_bytes:1024 max_tasks:none\""), 1);
+}
+
 static void refusals_do_not_displace_deletions(void **state)
 {
     struct api_fixture *f = *state;
@@ -262,6 +274,7 @@ int main(void)
         TEST(a_deletion_with_an_unknown_outcome_is_audited),
         TEST(no_record_has_the_id_of_a_user),
         TEST(actions_on_many_tasks_and_administration_are_audited),
+        TEST(a_patch_is_audited_with_its_settings_but_not_its_metadata),
         TEST(refusals_do_not_displace_deletions),
         TEST(members_without_a_valid_report_are_missing),
         TEST(parameters_and_rights_are_checked),
