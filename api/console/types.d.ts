@@ -97,18 +97,19 @@ declare global {
 	interface Confirmation {
 		title: string
 		ns: string | null
-		text: Child
+		/** The paragraphs that say what the request does. */
+		text: Child[]
 		/** The label of the button. */
 		verb: string
-		command: (values: Values) => string
+		command: string
 		/** Returns the report of its success, or throws a Failure. */
-		run: (values: Values) => Promise<string>
+		run: () => Promise<string>
 		fields?: Child
-		/** What the fields have at first. */
-		values?: Values
-		/** What the user has to type, for an action that cannot be undone. */
+		/** What the user has to type, for an action that is hard to undo. */
 		typed?: string
-		progress?: () => Child
+		/** Makes the button red, as `typed` does. */
+		isHarmful?: boolean
+		progress?: Child
 		/** Also called when the dialog is closed. */
 		stop?: () => void
 	}
@@ -123,6 +124,25 @@ declare global {
 		error?: string
 		/** There may be more than the total. */
 		isPartial?: boolean
+	}
+}
+
+// conversation/
+declare global {
+	type Badge = [tone: string, label: string]
+	type TextPart = { kind: 'text' | 'reasoning' | 'error'; text: string }
+	type ToolPart = { kind: 'tool'; id?: string; name: string; states: Badge[] }
+	/** A file, a source or a part of an application's own type. `image` is a data: URL. */
+	type OtherPart = { kind: 'other'; label: string; text?: string; image?: string }
+	type Part = TextPart | ToolPart | OtherPart
+
+	interface Message {
+		/** Events with the same id are versions of one message. */
+		id?: string
+		role: string
+		parts: Part[]
+		/** How it ended, unless it is complete. */
+		ending?: string
 	}
 }
 

@@ -1,7 +1,7 @@
 // What all actions share: the button with its right, the confirmation, and the report of the outcome.
 import {
-	announce, asFailure, button, closeDialog, commandLine, errorText, field, h, health, keep, may, openDialog, redraw,
-	refreshAfterChange, submitTo, valuesOf, visible
+	announce, asFailure, button, closeDialog, commandLine, errorText, exact, field, h, health, keep, may, openDialog, redraw,
+	refreshAfterChange, submitTo, valuesOf
 } from '../kit.js'
 
 const NOTICE_MS = 6000
@@ -54,12 +54,19 @@ export function directAction(id, label, look, run) {
 	return [actionButton(state.isBusy ? 'Working…' : label, look, () => perform(state, run)), state.error && errorText(state.error)]
 }
 
-/** @param {Confirmation} action */
-export function confirmAction(action) {
+/**
+ * @param {(values: Values) => Confirmation} describe Called for each drawing, so that the dialog follows its fields.
+ * @param {Values} values What the fields have at first.
+ */
+export function confirmAction(describe, values = {}) {
 	const state = { isBusy: false, error: '' }
-	let values = action.values ?? {}
 	let isOpen = true
-	const obstacle = () => outage() || (action.typed !== undefined && values.typed !== visible(action.typed) && 'Type the id first')
+
+	/** @param {Confirmation} action */
+	function obstacleTo({ typed }) {
+		const isConfirmed = typed === undefined || values.typed === typed || values.typed?.trim() === exact(typed)
+		return outage() || (!isConfirmed && 'Type the name above first')
+	}
 
 	/** @param {Event} event */
 	function oninput(event) {
@@ -68,37 +75,39 @@ export function confirmAction(action) {
 	}
 
 	async function submit() {
-		if (obstacle()) return
-		const hasSucceeded = await perform(state, () => action.run(values))
+		const action = describe(values)
+		if (obstacleTo(action)) return
+		const hasSucceeded = await perform(state, action.run)
 		if (hasSucceeded && isOpen) closeDialog()
 		if (state.error && !isOpen) report(state.error)
 	}
 
-	const describe = () =>
-		h(
+	function form() {
+		const action = describe(values)
+		const { ns, typed, stop } = action
+		const obstacle = obstacleTo(action)
+		return h(
 			'form', { oninput, onsubmit: submitTo(submit) },
-			action.ns && h('p.muted', 'In the namespace ', h('b', action.ns)),
-			h('div', action.text), action.fields,
-			action.typed !== undefined && field(['To confirm, type ', h('code', action.typed)], { name: 'typed' }),
-			h('div', h('p.muted', 'On the command line'), commandLine(action.command(values))),
-			action.progress?.(), state.error && errorText(state.error),
+			ns && h('p.muted', 'In the namespace ', h('b', ns)),
+			action.text.map(it => it && h('p', it)), action.fields,
+			typed !== undefined && field(['To confirm, type ', h('code', exact(typed))], { name: 'typed' }),
+			h('div', h('p.muted', 'On the command line'), commandLine(action.command)),
+			action.progress, state.error && errorText(state.error),
 			h(
 				'div.tools',
-				state.isBusy && action.stop ? button('Stop', action.stop) : button('Close', closeDialog),
+				state.isBusy && stop ? button('Stop', stop) : button('Close', closeDialog),
 				h(
 					'button',
-					{
-						class: action.typed === undefined ? 'primary' : 'danger',
-						title: obstacle(),
-						'aria-disabled': (state.isBusy || obstacle()) && 'true'
-					},
+					{ class: action.isHarmful || typed !== undefined ? 'danger' : 'primary', title: obstacle, 'aria-disabled': (state.isBusy || obstacle) && 'true' },
 					state.isBusy ? 'Working…' : action.verb
 				)
 			)
 		)
+	}
 
-	openDialog(action.title, describe, () => {
+	const { title, stop } = describe(values)
+	openDialog(title, form, () => {
 		isOpen = false
-		action.stop?.()
+		stop?.()
 	})
 }

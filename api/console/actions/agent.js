@@ -1,5 +1,5 @@
-// Actions on an agent, one task or a schedule.
-import { Failure, choice, command, count, duration, field, h, icon, isAhead, pathIn, write } from '../kit.js'
+// Actions on an agent or a schedule.
+import { choice, command, count, duration, field, icon, isAhead, pathIn, write } from '../kit.js'
 import { actionButton, confirmAction, directAction } from './action.js'
 
 const PAUSE_MINUTES = [5, 15, 60, 360, 1440]
@@ -15,23 +15,20 @@ export function resumeButton(ns, { id }, style = '') {
 /** @param {string} ns @param {Agent} agent */
 export function pauseButton(ns, agent) {
 	if (isAhead(agent.paused_until)) return resumeButton(ns, agent)
-	const open = () =>
-		confirmAction({
-			title: `Pause ${agent.id}`,
-			ns,
-			text: 'No task starts during the pause. Running tasks continue, and new ones wait.',
-			fields: choice(
-				'Pause for', 'time', '15m', PAUSE_MINUTES.map(it => [`${it}m`, duration(it * 60_000)])
-			),
-			values: { time: '15m' },
-			verb: 'Pause',
-			command: ({ time }) => command(ns, 'agent set', [agent.id], { pause: time }),
-			async run({ time }) {
-				await write('PATCH', pathIn(ns, 'agents', agent.id), { pause_ms: parseInt(time) * 60_000 })
-				return `${agent.id} is paused.`
-			}
-		})
-	return [actionButton([icon('pause'), 'Pause…'], { right: `write:${ns}` }, open)]
+	/** @type {(values: Values) => Confirmation} */
+	const describe = ({ time }) => ({
+		title: `Pause ${agent.id}`,
+		ns,
+		text: ['No task starts during the pause, and no suspended task resumes. Running tasks continue, and new ones wait.'],
+		fields: choice('Pause for', 'time', '15m', PAUSE_MINUTES.map(it => [`${it}m`, duration(it * 60_000)])),
+		verb: 'Pause',
+		command: command(ns, 'agent set', [agent.id], { pause: time }),
+		async run() {
+			await write('PATCH', pathIn(ns, 'agents', agent.id), { pause_ms: parseInt(time) * 60_000 })
+			return `${agent.id} is paused.`
+		}
+	})
+	return [actionButton([icon('pause'), 'Pause…'], { right: `write:${ns}` }, () => confirmAction(describe, { time: '15m' }))]
 }
 
 /** @param {string} ns @param {Agent} agent */
@@ -40,90 +37,27 @@ export function limitButton(ns, agent, label = 'Limit…', style = '') {
 	const before = { max_running: String(agent.max_running ?? ''), max_starts_per_minute: String(agent.max_starts_per_minute ?? '') }
 	const limit = (/** @type {string} */ label, /** @type {string} */ name) =>
 		field(label, { name, value: before[name], type: 'number', min: 1, placeholder: 'No limit' })
-	const open = () =>
-		confirmAction({
+	/** @type {(values: Values) => Confirmation} */
+	function describe(values) {
+		const limits = Object.entries(values).map(([name, it]) => /** @type {const} */ ([name, it ? Number(it) : null]))
+		const flags = limits.map(([name, it]) => [name.replaceAll('_', '-'), it ?? 'none'])
+		return {
 			title: `Limit ${agent.id}`,
 			ns,
-			text: `The limits apply to all its workers together. It has ${count(agent.running, 'running task')} now.`,
+			text: [
+				`The limits apply to all its workers together. It has ${count(agent.running, 'running task')} now, and a lower limit stops none.`,
+				'A suspended task does not count as running. Each retry, and each return from a suspension, counts as a start.'
+			],
 			fields: [limit('Tasks at a time', 'max_running'), limit('Starts per minute', 'max_starts_per_minute')],
-			values: before,
 			verb: 'Set limits',
-			command(values) {
-				const flags = Object.entries(values).map(([name, it]) => [name.replaceAll('_', '-'), it ? Number(it) : 'none'])
-				return command(ns, 'agent set', [agent.id], Object.fromEntries(flags))
-			},
-			async run(values) {
-				const limits = Object.entries(values).map(([name, it]) => [name, it ? Number(it) : null])
+			command: command(ns, 'agent set', [agent.id], Object.fromEntries(flags)),
+			async run() {
 				await write('PATCH', pathIn(ns, 'agents', agent.id), Object.fromEntries(limits))
 				return `The limits of ${agent.id} are set.`
 			}
-		})
-	return actionButton(label, { right: `write:${ns}`, style }, open)
-}
-
-/** The value is sent as it was typed, so that long numbers keep their digits. @param {Values} values */
-function signalBody({ name, value }) {
-	const text = value.trim() || 'null'
-	try {
-		JSON.parse(text)
-	} catch {
-		throw new Failure(400, { detail: 'The value must be JSON, such as true, 42 or "text" with its quotes' })
+		}
 	}
-	return `{"name":${JSON.stringify(name)},"value":${text}}`
-}
-
-/** @param {string} ns @param {Task} task */
-function signalButton(ns, { id, suspended_on }) {
-	const values = { name: suspended_on ?? '', value: '' }
-	const open = () =>
-		confirmAction({
-			title: `Send a signal to ${id}`,
-			ns,
-			text: 'Only the first signal with a name counts, and it cannot be taken back.',
-			fields: [field('Name', { name: 'name', value: values.name, required: true }), field('Value (JSON)', { name: 'value', placeholder: 'null' })],
-			values,
-			verb: 'Send signal',
-			command: ({ name, value }) => command(ns, 'task signal', [id, name, value.trim() || 'null']),
-			async run(typed) {
-				await write('POST', pathIn(ns, 'tasks', id, 'signal'), signalBody(typed))
-				return `The signal was sent to ${id}.`
-			}
-		})
-	return actionButton('Send signal…', { right: `write:${ns}`, style: suspended_on ? 'primary' : '' }, open)
-}
-
-/** @param {string} ns @param {Task} task */
-export function taskButtons(ns, task) {
-	const { id, status } = task
-	const right = `write:${ns}`
-	const retry = (/** @type {string} */ label, /** @type {string} */ outcome, /** @type {object | undefined} */ fields) =>
-		directAction(`retry ${id}`, label, { right, style: 'primary' }, async () => {
-			await write('POST', pathIn(ns, 'tasks', id, 'retry'), fields)
-			return `${id} ${outcome}.`
-		})
-	const cancel = () =>
-		confirmAction({
-			title: `Cancel the task ${id}`,
-			ns,
-			text: status === 'running'
-				? 'Its worker is asked to stop it within 30 s. You can retry it later, unless it still commits its effects.'
-				: 'It is cancelled immediately. You can retry it later.',
-			verb: 'Cancel task',
-			command: () => command(ns, 'task cancel', [id]),
-			async run() {
-				const after = await write('POST', pathIn(ns, 'tasks', id, 'cancel'))
-				return after.status === 'running' ? `The worker of ${id} was asked to stop.` : `${id} has the status ${after.status}.`
-			}
-		})
-	if (status === 'cancelled' && task.attempts?.some(it => it.error?.type === 'effects-kept'))
-		return h('p.detail', 'It committed its effects after it was cancelled, so it cannot be retried.')
-	return h(
-		'div.tools', status === 'failed' || status === 'cancelled'
-			? retry('Retry', task.steps ? 'continues after its stored steps' : 'starts over', undefined)
-			: status === 'queued' && task.attempts && !task.suspended_on && isAhead(task.run_at) && retry('Run now', 'is due now', { now: true }),
-		(status === 'queued' || status === 'running') && 'steps' in task && signalButton(ns, task),
-		(status === 'queued' || status === 'running') && !task.cancelling && actionButton('Cancel task…', { right }, cancel)
-	)
+	return actionButton(label, { right: `write:${ns}`, style }, () => confirmAction(describe, before))
 }
 
 /** @param {string} ns @param {Schedule} schedule */

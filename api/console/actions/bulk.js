@@ -1,21 +1,36 @@
 // Actions on many tasks of an agent. They go in steps, and spare what has changed since the number was shown.
-import { asFailure, command, count, h, number, pathIn, redraw, write } from '../kit.js'
+import { asFailure, bodyOf, command, count, get, h, number, pathIn, read, redraw, write } from '../kit.js'
 import { actionButton, confirmAction } from './action.js'
 
 const KINDS = {
-	retry: { verb: 'Retry', past: 'Retried', member: 'retried', text: 'They start over with all their attempts.' },
-	cancel: { verb: 'Cancel', past: 'Cancelled', member: 'cancelled', text: 'They are cancelled immediately. Running tasks continue.' },
-	purge: {
-		verb: 'Delete',
-		past: 'Deleted',
-		member: 'purged',
-		text: 'Their payloads and results are deleted, and their ids become free. This cannot be undone.'
+	retry: { verb: 'Retry', past: 'Retried', member: 'retried', spared: 'had changed' },
+	cancel: { verb: 'Cancel', past: 'Cancelled', member: 'cancelled', spared: 'had started or changed' },
+	purge: { verb: 'Delete', past: 'Deleted', member: 'purged', spared: 'had changed, or were still needed' }
+}
+
+/** @param {TaskSelection['kind']} kind @param {string} path Of the agent. @returns {Child[]} */
+function effectOf(kind, path) {
+	if (kind === 'retry') return ['Each gets all its attempts again. A task with stored steps continues after them, and the others start over.']
+	if (kind === 'purge') {
+		return [
+			'Their payloads, results and steps are deleted, and their ids become free. This cannot be undone.',
+			'A task is kept while its parent exists, or while an unfinished task needs its result. Children that were kept only for their parent are deleted with it.'
+		]
 	}
+	/** @type {Reading<Summary>} */
+	const { data } = read(`${path}/summary`)
+	const suspended = data?.waiting.items.find(it => it.reason === 'suspended')?.count
+	return [
+		`They are cancelled immediately, including half-finished ones that are suspended${suspended ? ` (${number(suspended)} now)` : ''} or between attempts. Completed steps are not undone.`,
+		[h('b', 'Their unfinished children are cancelled too, even running ones and those of other agents.'), ' Other running tasks continue.'],
+		'A task that waits for one of them gets no result from it.'
+	]
 }
 
 /** @param {string} ns @param {Agent} agent @param {TaskSelection} selection */
 function confirmBulk(ns, agent, { kind, status, total, revision, error, isPartial }) {
-	const { verb, past, member, text } = KINDS[kind]
+	const { verb, past, member, spared } = KINDS[kind]
+	const path = pathIn(ns, 'agents', agent.id)
 	const tasks = (isPartial ? 'at least ' : '') + count(total, `${status === 'queued' ? 'waiting' : status} task`)
 	const filter = { status: kind === 'purge' ? status : undefined, error_type: error, max_revision: revision }
 	let done = 0
@@ -26,40 +41,49 @@ function confirmBulk(ns, agent, { kind, status, total, revision, error, isPartia
 
 	/** Returns whether another step is needed. */
 	async function step() {
-		const answer = await write('POST', pathIn(ns, 'agents', agent.id, kind), { ...filter, cursor })
+		const answer = await write('POST', `${path}/${kind}`, { ...filter, cursor })
 		done += answer[member]
 		cursor = answer.next_cursor ?? undefined
 		redraw()
 		return answer.more
 	}
 
+	/** Between two steps, the node cancels the children of cancelled tasks by itself. No response counts these. */
+	async function countChildren() {
+		const { cancelled } = await bodyOf(await get(path))
+		done = Math.max(done, Math.min(total, cancelled - agent.cancelled))
+	}
+
 	async function run() {
 		hasBegun = true
 		isStopped = false
+		let hasMore
 		try {
-			while (await step()) if (isStopped) return `Stopped. ${past} ${number(done)} of ${tasks}.`
+			do hasMore = await step()
+			while (hasMore && !isStopped)
+			if (kind === 'cancel' && done > 0 && done < total) await countChildren()
 		} catch (failure) {
-			if (done > 0) asFailure(failure).message = `${past} ${count(done, 'task')}. Then a step failed: ${asFailure(failure).message}`
+			if (done > 0) asFailure(failure).message = `${past} ${count(done, 'task')}. Then a request failed: ${asFailure(failure).message}`
 			throw failure
 		}
-		return `${past} ${count(done, 'task')}.`
+		if (hasMore) return `Stopped. ${past} ${number(done)} of ${tasks}.`
+		return done < total ? `${past} ${number(done)} of ${tasks}. The others ${spared}.` : `${past} ${count(done, 'task')}.`
 	}
 
-	confirmAction({
+	confirmAction(() => ({
 		title: `${verb} ${tasks} of ${agent.id}`,
 		ns,
 		text: [
-			error !== undefined && h('p', 'Only those ', error ? ['with the error ', h('code', error)] : 'whose error has no type', '.'),
-			text
+			error !== undefined && ['Only those ', error ? ['with the error ', h('code', error)] : 'whose error has no type', '.'],
+			...effectOf(kind, path)
 		],
 		typed: kind === 'retry' ? undefined : agent.id,
 		verb: `${verb} ${tasks}`,
-		command: () => command(ns, `agent ${kind}`, [agent.id], { status: filter.status, error, 'max-revision': revision }),
-		progress: () =>
-			hasBegun && h('label', h('span', `${past} ${number(done)} of ${number(total)}`), h('progress', { max: total, value: done })),
+		command: command(ns, `agent ${kind}`, [agent.id], { status: filter.status, error, 'max-revision': revision }),
+		progress: hasBegun && h('label', h('span', `${past} ${number(done)} of ${number(total)}`), h('progress', { max: total, value: done })),
 		stop: () => (isStopped = true),
 		run
-	})
+	}))
 }
 
 /**

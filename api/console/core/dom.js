@@ -3,6 +3,7 @@
 
 const SVG_TAGS = ['svg', 'path', 'rect', 'line', 'text']
 const INVISIBLE = /[\p{Cc}\p{Cs}\p{Bidi_Control}\u2028\u2029]/gu
+const UNCLEAR_SPACE = /^ | $| (?= )|(?<= ) |[^\S ]|[\u200b\u2060]/g
 
 export class Shape {
 	/** @param {string} tag @param {Props} props @param {Child[]} children */
@@ -25,9 +26,22 @@ export function h(selector, first, ...rest) {
 	return new Shape(tag, props, hasProps ? rest : [/** @type {Child} */ (first), ...rest])
 }
 
+/** @param {string} character */
+const escaped = character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
+
 /** Escapes control characters and marks of direction. @param {string} text */
 export const visible = (text, keepsLines = false) =>
-	text.replace(INVISIBLE, it => (keepsLines && '\n\t'.includes(it) ? it : `\\u${it.charCodeAt(0).toString(16).padStart(4, '0')}`))
+	(keepsLines ? text.replace(/\r\n?/g, '\n') : text).replace(INVISIBLE, it => (keepsLines && '\n\t'.includes(it) ? it : escaped(it)))
+
+/** For keys and other names that must be typed exactly: also escapes the spaces that cannot be seen or counted. @param {string} name */
+export const exact = name => visible(name).replace(UNCLEAR_SPACE, escaped)
+
+/** Trims what the user has typed, and undoes `exact`. @param {string} text */
+export const fromInput = text =>
+	text.trim().replace(/\\u([\da-f]{4})/g, (code, digits) => {
+		const character = String.fromCharCode(parseInt(digits, 16))
+		return exact(character) === code ? character : code
+	})
 
 /** @param {Child} child @param {string} place @param {Map<string, Shape | string>} into */
 function flatten(child, place, into) {

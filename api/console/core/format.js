@@ -55,5 +55,8 @@ export const sentence = text => text.replace(/^[a-z](?=[a-z]* )/, it => it.toUpp
 /** @param {string} text @param {number} length */
 export const shorten = (text, length) => (text.length > length ? `${text.slice(0, length).replace(/\p{Cs}$/u, '')}…` : text)
 
+/** @param {string} text */
+export const oneLine = text => text.trim().replace(/\s+/g, ' ')
+
 /** @param {string} word */
 export const capital = word => word.charAt(0).toUpperCase() + word.slice(1)

@@ -105,7 +105,8 @@ export async function write(method, path, fields, revision) {
 	}
 	let mayBeExecuted = false
 	for (let attempt = 0; ; attempt++) {
-		const signal = AbortSignal.timeout(Math.ceil(Math.min(ATTEMPT_MS, Math.max(1000, deadline - performance.now()))))
+		// The deadline does not shorten the last attempt, because the node's answer tells the cause and the outcome.
+		const signal = AbortSignal.timeout(ATTEMPT_MS)
 		try {
 			return await bodyOf(await send(path, { method, headers, body: typeof fields === 'string' ? fields : JSON.stringify(fields), signal }))
 		} catch (error) {

@@ -11,6 +11,8 @@ const ATTEMPTS = 5
 
 /** @type {Set<Reading<unknown>>} */
 const readings = new Set()
+/** @type {Set<() => unknown>} Called whenever the readings are refreshed. */
+export const refreshers = new Set()
 /** Counts the user's own changes. */
 let changes = 0
 let refreshedAt = performance.now()
@@ -96,6 +98,7 @@ function refreshAll() {
 	refreshedAt = performance.now()
 	lastState = health.state
 	for (const reading of readings) reading.refresh()
+	for (const refresh of refreshers) refresh()
 }
 
 export function refreshAfterChange() {

@@ -12,7 +12,7 @@ const MAX_EVENTS = 500
 export class SessionLog {
 	/** @type {SessionEvent[]} */
 	events = []
-	/** @type {Map<string, unknown[]>} */
+	/** @type {Map<string, unknown[]>} An array only grows. A draft that is rewritten gets a new one. */
 	drafts = new Map()
 	/** @type {Failure | undefined} */
 	failure
@@ -135,6 +135,15 @@ export class SessionLog {
 		this.#stream = null
 	}
 
+	/** @param {{ id: string, from: number, parts: unknown[] }} frame */
+	#extendDraft({ id, from, parts }) {
+		const known = this.drafts.get(id) ?? []
+		const all = from < known.length ? known.slice(0, from) : known
+		for (const part of parts) all.push(part)
+		if (all.length > 0) this.drafts.set(id, all)
+		else this.drafts.delete(id)
+	}
+
 	/** @param {Frame} frame */
 	#onFrame = ({ type, data }) => {
 		const fields = parseAnswer(data)
@@ -147,11 +156,7 @@ export class SessionLog {
 		if (type === 'open') this.drafts.clear()
 		else if (type === 'event') this.#append([fields])
 		else if (type === 'rewind') this.events = this.events.filter(it => it.seq <= fields.after_seq)
-		else if (type === 'draft') {
-			const parts = (this.drafts.get(fields.id) ?? []).slice(0, fields.from).concat(fields.parts)
-			if (parts.length > 0) this.drafts.set(fields.id, parts)
-			else this.drafts.delete(fields.id)
-		}
+		else if (type === 'draft') this.#extendDraft(fields)
 		if (type === 'rewind' && this.events.length === 0 && this.hasEarlier) this.#loadNewest()
 	}
 }

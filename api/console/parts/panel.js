@@ -1,4 +1,4 @@
-// The panel that opens beside a list.
+// The panel that opens beside a list, or in its place if the window is narrow.
 import { h } from '../core/dom.js'
 import { linkWith } from '../core/route.js'
 import { afterDraw, keep } from '../core/view.js'
@@ -22,7 +22,7 @@ export function panel(param, title, mark, ...body) {
 	keep(`panel ${title}`, takeFocus, returnFocus)
 	const close = h('a.button.plain', { href: linkWith({ [param]: null }), 'aria-label': 'Close the panel' }, icon('close'))
 	return h(
-		'aside.panel', { key: title, 'aria-labelledby': 'panel-title' },
+		'aside.panel.opened', { key: title, 'aria-labelledby': 'panel-title' },
 		h('header', h('h2', { id: 'panel-title', tabindex: -1 }, title), mark, close),
 		body
 	)

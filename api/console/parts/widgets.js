@@ -1,6 +1,6 @@
 // The small pieces that screens are made of.
-import { h } from '../core/dom.js'
-import { clock, percent } from '../core/format.js'
+import { exact, fromInput, h } from '../core/dom.js'
+import { clock, percent, shorten } from '../core/format.js'
 import { health } from '../core/health.js'
 import { go, linkTo, linkWith } from '../core/route.js'
 import { icon } from './icons.js'
@@ -13,7 +13,7 @@ export const heading = (title, detail, ...tools) =>
 
 /** @param {string} title @param {Child} tools @param {Child[]} body */
 export const card = (title, tools, ...body) =>
-	h('section.card', { 'data-card': title }, h('header', h('h2', title), h('div.tools', tools)), body)
+	h('section.card', h('header', h('h2', title), h('div.tools', tools)), body)
 
 /** @param {string} title @param {Child[]} body */
 export const section = (title, ...body) => h('section', h('h2', title), body)
@@ -76,12 +76,24 @@ export const choice = (label, name, value, options) =>
 		)
 	)
 
-/** A form whose values become parameters of the screen. @param {string} verb @param {Child[]} fields */
-export const filters = (verb, ...fields) =>
-	h('form.filters', { onsubmit: submitTo(values => go(linkWith({ ...values, cursor: null }))) }, fields, h('button', verb))
+/** A text field for `filters`. @param {string} label @param {string} name */
+export const filter = (label, name, value = '') => field(label, { name, value: exact(value) })
 
-/** @param {string} text */
-export const commandLine = text => h('code.command', text)
+/** A form whose values become parameters of the screen. @param {Child[]} fields */
+export function filters(...fields) {
+	/** @param {Values} values */
+	function search(values) {
+		const params = Object.entries(values).map(([name, text]) => [name, fromInput(text)])
+		go(linkWith({ ...Object.fromEntries(params), cursor: null }))
+	}
+	return h('form.filters', { onsubmit: submitTo(search) }, fields, h('button', 'Search'))
+}
+
+/** The message of a task's error, with its line breaks. @param {{ message?: string | null } | null | undefined} error */
+export const errorMessage = (error, length = Infinity) => error?.message && h('pre.detail', shorten(String(error.message).trim(), length))
+
+/** Each word is a block, so that no line ends within a flag. @param {string} text */
+export const commandLine = text => h('code.command', text.split(/( +)/).map((it, i) => (i % 2 ? it : h('span', it))))
 
 /** @param {string} title @param {Child} text @param {string[]} commands Those that would fill the screen. */
 export const empty = (title, text, ...commands) =>

@@ -1,7 +1,7 @@
 // Why an agent's tasks wait, its failures by type of error, and its workers.
 import {
-	ago, card, clock, columns, count, dot, empty, h, icon, linkWith, list, loaded, muted, number,
-	pathIn, read, readPage, shares, shorten, since, steadyUnderPointer, sum, table
+	ago, card, clock, columns, count, dot, empty, errorMessage, h, icon, linkWith, list, loaded, muted, number,
+	pathIn, read, readPage, shares, since, sum, table
 } from '../kit.js'
 import { limitButton, resumeButton } from '../actions/agent.js'
 import { bulkButton } from '../actions/bulk.js'
@@ -19,13 +19,8 @@ function remedy(ns, agent, reason) {
 
 /** @param {Route} route @param {Agent} agent @param {Reading<Summary>} reading */
 function waitingCard({ ns, params }, agent, reading) {
-	const title = 'Why tasks wait'
 	const id = (/** @type {WaitingGroup} */ it) => it.reason
-	const { rows, news } = steadyUnderPointer(
-		title,
-		reading.data?.waiting.items.toSorted((a, b) => b.count - a.count) ?? [],
-		id, reading.changes
-	)
+	const rows = reading.data?.waiting.items.toSorted((a, b) => b.count - a.count) ?? []
 	const explain = (/** @type {string} */ reason) =>
 		agent.manual && reason === 'no-worker' ? 'A person has to decide.' : reasonOf(reason).explanation
 	const groups = () => [
@@ -42,16 +37,15 @@ function waitingCard({ ns, params }, agent, reading) {
 		})
 	]
 	return card(
-		title, news,
+		'Why tasks wait', null,
 		loaded(reading, ({ waiting }) => [rows.length > 0 ? groups() : h('p.loading', 'No tasks are waiting.'), !waiting.complete && incomplete()])
 	)
 }
 
 /** @param {Route} route @param {Agent} agent @param {number} revision Of the agent. @param {Reading<Summary>} reading */
 function failuresCard({ ns, params }, agent, revision, reading) {
-	const title = 'Failures'
 	const id = (/** @type {FailureGroup} */ it) => it.type ?? ''
-	const { rows, news } = steadyUnderPointer(title, reading.data?.failures.items ?? [], id, reading.changes)
+	const rows = reading.data?.failures.items ?? []
 	const failed = /** @type {const} */ ({ kind: 'retry', status: 'failed' })
 	const open = rows.find(it => it.newest.id === params.task)
 	const groups = (/** @type {Summary} */ summary) =>
@@ -61,7 +55,7 @@ function failuresCard({ ns, params }, agent, revision, reading) {
 			columns: [
 				[
 					'Error, with its newest message',
-					it => [opener(it.newest.id, it.type ?? 'No type'), h('code.detail', shorten(it.newest.message ?? '', 160))]
+					it => [opener(it.newest.id, it.type ?? 'No type'), errorMessage(it.newest, 160)]
 				],
 				['Tasks', it => h('b', number(it.count)), 'number'],
 				['Last 20 min', it => columns(it.per_minute, `${count(sum(it.per_minute), 'failure')} in the last 20 minutes`), 'short'],
@@ -83,8 +77,8 @@ function failuresCard({ ns, params }, agent, revision, reading) {
 			]
 		})
 	return card(
-		title,
-		[news, bulkButton(ns, agent, { ...failed, total: agent.failed, revision }, `Retry all ${number(agent.failed)}…`, 'link')],
+		'Failures',
+		bulkButton(ns, agent, { ...failed, total: agent.failed, revision }, `Retry all ${number(agent.failed)}…`, 'link'),
 		loaded(reading, summary => [
 			rows.length > 0 ? groups(summary) : h('p.loading', 'No task has failed.'),
 			!summary.failures.complete && incomplete()

@@ -1,13 +1,13 @@
 // One agent: its summary, its tasks by status, and its schedules.
 import {
-	ago, clock, command, count, dot, empty, h, heading, isAhead, link, linkWith, list, loaded, muted, number, pathIn,
+	ago, clock, command, count, dot, empty, h, heading, isAhead, link, list, loaded, muted, number, pathIn,
 	read, readPage, switcher, time
 } from '../kit.js'
 import { limitButton, pauseButton, scheduleButton } from '../actions/agent.js'
 import { bulkButton } from '../actions/bulk.js'
 import { agentSummary } from './agent-summary.js'
 import { taskPanel } from './task.js'
-import { STATUSES, progressOf } from './task-words.js'
+import { STATUSES, progressOf, taskLink } from './task-words.js'
 
 /** @param {Agent} agent */
 const settingsOf = ({ instances, max_running, max_starts_per_minute, paused_until, manual }) =>
@@ -34,8 +34,8 @@ function tasks({ ns, params }, agent, revision, status) {
 			hasEnded && bulkButton(ns, agent, { ...all, kind: 'purge' }, `Delete all ${number(all.total)}…`, 'link')
 		],
 		columns: [
-			['Task', it => [h('a', { href: linkWith({ task: it.id }) }, h('code', it.id)), h('span.detail', it.type)]],
-			['State', progressOf],
+			['Task', it => [taskLink(it.id), h('span.detail', it.type)], 'name'],
+			['State', progressOf, 'wide'],
 			['Session', it => (it.session_id ? link('sessions', { ns, id: it.session_id }, h('code', it.session_id)) : '–')],
 			['Attempts', it => `${it.attempt} of ${Math.max(it.max_attempts, it.attempt)}`, 'number'],
 			[hasEnded ? 'Ended' : 'Created', it => ago(it.ended_at ?? it.created_at), 'number']

@@ -1,9 +1,9 @@
 // What needs attention, each with its remedy.
 import {
 	QUOTA_WARNING, ago, card, count, h, health, icon, isAhead, link, loaded, percent, readPage,
-	roughly, sentence, steadyUnderPointer
+	roughly, sentence
 } from '../kit.js'
-import { quotaButton, quotasOf } from '../actions/cluster.js'
+import { quotaButton, quotasOf } from '../actions/quotas.js'
 import { consoleLink, isSilent } from './members.js'
 
 const MAX_OF_A_KIND = 5
@@ -15,11 +15,11 @@ const QUOTA_NOUNS = { max_bytes: '', max_tasks: ' unfinished tasks', max_answer_
 function ofCluster(cluster) {
 	const { name, members, warnings } = cluster
 	const silent = health.state === 'stale' ? members.filter(it => !it.temporary && isSilent(it, cluster)) : []
-	const others = warnings.filter(text => !silent.some(it => text.startsWith(`${it.name} is unreachable`)))
+	const others = warnings.filter(text => !silent.some(it => text.startsWith(`${it.name} has not been seen`)))
 	const advice = ` is unreachable. Start it. If it is running, ${name} is cut off, and the cluster may be working.`
 	return [
 		...silent.map(it => ({ id: it.name, tone: 'bad', text: [h('b', it.name), advice], remedy: consoleLink(it) })),
-		...others.map(text => ({ id: text.replace(/\b\d+/g, ''), tone: 'warn', text: sentence(text) }))
+		...others.map((text, i) => ({ id: `warning ${i}`, tone: 'warn', text: sentence(text) }))
 	]
 }
 
@@ -64,14 +64,13 @@ export function attentionCard(cluster) {
 		...firstFew(waiting.data?.items.flatMap(ofWaiting) ?? [], 'without a worker'),
 		...firstFew(failing.data?.items.flatMap(ofFailing) ?? [], 'with new failures'),
 		...firstFew(fullest.data?.items.flatMap(ofQuotas) ?? [], 'near a quota')
-	]
+	].sort((a, b) => Number(b.tone === 'bad') - Number(a.tone === 'bad'))
 	const title = health.state === 'stale' ? 'What to do' : 'Needs attention'
-	const { rows, news } = steadyUnderPointer(title, concerns, it => it.id, fullest.changes)
 	const broken = [waiting, failing, fullest].find(it => it.failure && health.state === 'live')
 	const row = (/** @type {Concern} */ { id, tone, text, remedy }) =>
 		h('li', { key: id, class: tone }, icon(tone === 'bad' ? tone : 'warn'), h('p', text), remedy)
 	return (
-		(rows.length > 0 || broken) &&
-		card(title, news, broken && loaded({ failure: broken.failure }, () => null), h('ul.concerns', rows.map(row)))
+		(concerns.length > 0 || broken) &&
+		card(title, null, broken && loaded({ failure: broken.failure }, () => null), h('ul.concerns', concerns.map(row)))
 	)
 }

@@ -1,6 +1,6 @@
 // Chooses the namespace: by prefix from the node, or among those that the token names.
 import {
-	button, closeDialog, field, go, h, icon, linkTo, loaded, may, openDialog, ownNamespaces, readPage, redraw,
+	afterDraw, button, closeDialog, field, go, h, icon, linkTo, loaded, may, openDialog, ownNamespaces, readPage, redraw,
 	submitTo, valuesOf
 } from '../kit.js'
 
@@ -21,32 +21,44 @@ function offers(prefix) {
 /** @param {string} screen */
 function open(screen) {
 	let prefix = ''
+	let isSubmitted = false
 
 	/** @param {Event} event */
 	function oninput(event) {
 		prefix = valuesOf(event).name.trim().toLowerCase()
+		isSubmitted = false
 		redraw()
 	}
 
 	function submit() {
-		const name = offers(prefix).data?.items[0]?.name ?? prefix
+		isSubmitted = true
+		redraw()
+	}
+
+	/** A token that cannot list the namespaces may still have rights in the one that is typed. @param {Page<{ name: string }>} page */
+	function openFirst({ items }) {
+		const name = items[0]?.name ?? (!may('monitor') && prefix)
+		isSubmitted = false
+		if (!name) return
 		closeDialog()
-		if (name) go(linkTo(screen, { ns: name }))
+		go(linkTo(screen, { ns: name }))
 	}
 
 	const offer = (/** @type {{ name: string }} */ { name }) =>
 		h('li', { key: name }, h('a', { href: linkTo(screen, { ns: name }), onclick: closeDialog }, name))
 
-	openDialog('Choose a namespace', () =>
-		h(
+	openDialog('Choose a namespace', () => {
+		const { data, failure } = offers(prefix)
+		if (isSubmitted && data) afterDraw(() => openFirst(data))
+		return h(
 			'form', { oninput, onsubmit: submitTo(submit) }, field('Name or prefix', { name: 'name' }),
-			loaded(offers(prefix), ({ items, next_cursor }) => [
+			loaded({ data, failure }, ({ items, next_cursor }) => [
 				items.length > 0 ? h('ul.offers', items.map(offer)) : h('p.muted', may('monitor') ? 'No match.' : 'Type the full name.'),
 				next_cursor && h('p.muted', 'There are more. Type to narrow the list.')
 			]),
 			h('div.tools', button('Close', closeDialog), h('button.primary', 'Open'))
 		)
-	)
+	})
 }
 
 /** @param {string} ns @param {string} screen To open in the chosen namespace. */

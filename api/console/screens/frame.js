@@ -1,13 +1,13 @@
 // What surrounds every screen: the navigation, the search field, and the state of the connection.
 import {
-	access, announceChange, askForToken, button, callout, dialog, dot, focusHeading, go, h, health, icon, link,
+	access, announceChange, askForToken, button, callout, dialog, dot, focusHeading, fromInput, go, h, health, icon, link,
 	linkTo, muted, readCluster, redraw, roughly, shorten, submitTo, togglePause, token, visible
 } from '../kit.js'
 import { notice } from '../actions/action.js'
 import { chooser } from './chooser.js'
 import { consoleLink } from './members.js'
 
-const SEARCH = 'Go to a session, task, item or user'
+const SEARCH = 'Session, task, item, user or request'
 
 addEventListener('keydown', event => {
 	const isTyping = /** @type {Element} */ (event.target).closest('input, select, dialog')
@@ -86,9 +86,9 @@ export function frame(screens, screen, { ns, params }, { main, panel }) {
 	if (document.title !== title) document.title = title
 	const search = h(
 		'form.search',
-		{ role: 'search', onsubmit: submitTo(({ q }) => q && go(linkTo('find', { ns, q }))) },
+		{ role: 'search', onsubmit: submitTo(({ q }) => q.trim() && go(linkTo('find', { ns, q: fromInput(q) }))) },
 		icon('search'),
-		h('input', { key: location.hash, id: 'search', name: 'q', placeholder: SEARCH, 'aria-label': SEARCH }),
+		h('input', { key: location.hash, id: 'search', name: 'q', placeholder: SEARCH, 'aria-label': `Look up by id: ${SEARCH}` }),
 		h('kbd', { 'aria-hidden': 'true' }, '/')
 	)
 	const trail = h(

@@ -1,7 +1,7 @@
 // The keys of a namespace by prefix, and one value.
 import {
 	MAX_SHOWN_BYTES, ago, asFailure, button, bytes, command, commandLine, connected, download, empty, errorText,
-	expiry, facts, field, filters, get, grants, h, heading, json, keep, linkWith, list, loaded, may, number, panel,
+	exact, expiry, facts, filter, filters, get, grants, h, heading, json, keep, linkWith, list, loaded, may, number, panel,
 	pathIn, readPage, readWith, redraw, section
 } from '../kit.js'
 import { deleteItemButton } from '../actions/data.js'
@@ -48,9 +48,10 @@ function itemPanel(ns, key) {
 		h(
 			'section',
 			facts([
-				['Size', `${bytes(item.size_bytes)} of ${isJson(item) ? 'JSON' : 'bytes'}`],
+				['Size', bytes(item.size_bytes)],
+				['Type', isJson(item) ? 'JSON' : 'Binary'],
 				['Revision', number(item.revision)],
-				['User', item.user_id],
+				['User', item.user_id && exact(item.user_id)],
 				['Updated', ago(item.updated_at)],
 				['Expires', expiry(item)]
 			]),
@@ -60,9 +61,7 @@ function itemPanel(ns, key) {
 		section('On the command line', commandLine(command(ns, 'get', [key])))
 	]
 	const absent = h('section', 'This item does not exist.')
-	return panel(
-		'key', key, null, loaded(reading, () => (item ? body(item) : absent))
-	)
+	return panel('key', exact(key), null, loaded(reading, () => (item ? body(item) : absent)))
 }
 
 /** @param {Route} route */
@@ -71,12 +70,12 @@ export function itemsScreen({ ns, params }) {
 	const reading = readPage('items', { prefix, cursor }, pathIn(ns))
 	const main = [
 		heading('Items', ''),
-		filters('Search', field('Key begins with', { name: 'prefix', value: prefix })),
+		filters(filter('Key begins with', 'prefix', prefix)),
 		list('By key', reading, {
 			id: it => it.key,
 			selected: key,
 			columns: [
-				['Key', it => h('a', { href: linkWith({ key: it.key }) }, h('code', it.key))],
+				['Key', it => h('a', { href: linkWith({ key: it.key }) }, h('code', exact(it.key)))],
 				['Size', it => bytes(it.size_bytes), 'number'],
 				['Updated', it => ago(it.updated_at), 'number'],
 				['Expires', expiry, 'number']

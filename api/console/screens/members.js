@@ -1,6 +1,6 @@
 // The members, as the node that serves the page sees them.
 import { badge, bytes, capital, card, count, dot, duration, h, loaded, muted, number, table } from '../kit.js'
-import { drainButton } from '../actions/cluster.js'
+import { drainButton } from '../actions/drain.js'
 
 const SILENCE_MS = 2000
 const LAG_WARNING_MS = 10_000
@@ -41,17 +41,16 @@ function clockOf({ clock_offset_ms: ms }) {
 /** @param {Cluster} cluster */
 function membersTable(cluster) {
 	const heard = (/** @type {Member} */ it) =>
-		it.name === cluster.name ? muted('this node') : it.last_contact_ms === null ? 'never' : `${duration(it.last_contact_ms)} ago`
+		it.name === cluster.name ? 'this node' : it.last_contact_ms === null ? 'never seen' : `seen ${duration(it.last_contact_ms)} ago`
 	return table(cluster.members, {
 		id: it => it.id,
 		columns: [
-			['Name', it => [h('b', it.name), it.zone && muted(` · ${it.zone}`), h('code.detail', it.api_address)]],
+			['Name', it => [h('b', it.name), it.zone && muted(` · ${it.zone}`), h('code.detail', it.api_address)], 'name'],
 			['Role', it => (it.name === cluster.leader ? badge('info', 'Leader') : badge('', it.temporary ? 'Temporary' : capital(it.role)))],
-			['State', it => stateOf(it, cluster), 'short'],
+			['State', it => [stateOf(it, cluster), h('span.detail', heard(it))], 'short'],
 			['Lag', lagOf, 'number'],
 			['Round trip', it => roundTripOf(it, cluster), 'number'],
 			['Clock', clockOf, 'number'],
-			['Last seen', heard, 'number'],
 			['Free disk', it => (it.free_disk_bytes === null || isSilent(it, cluster) ? '–' : bytes(it.free_disk_bytes)), 'number'],
 			['Action', it => it.role === 'voter' && drainButton(it, cluster), 'action']
 		]

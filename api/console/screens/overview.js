@@ -1,11 +1,12 @@
 // The state of the cluster in one sentence, and the cards below it.
 import {
-	announceChange, bytes, card, count, empty, h, heading, health, icon, link, loaded, meter, muted,
-	number, read, readPage, steadyUnderPointer, switcher, table
+	announceChange, bytes, card, count, empty, h, heading, health, icon, link, loaded, may, meter, muted,
+	number, read, readPage, switcher, table, token
 } from '../kit.js'
-import { quotasOf } from '../actions/cluster.js'
+import { quotasOf } from '../actions/quotas.js'
 import { attentionCard } from './attention.js'
 import { membersCard } from './members.js'
+import { namespaceLink } from './namespaces.js'
 import { rateCards } from './rates.js'
 
 const LARGEST = 4
@@ -23,9 +24,11 @@ function verdict(cluster) {
 		return ['bad', `${name} has no leader, and accepts no writes`, `${needed} of ${voters.length} voters are needed. ${copy}`]
 	}
 	if (health.state === 'stale') return ['bad', `${name} is not ready (${health.causes.join(', ')})`, copy]
+	const share = `${healthy} of ${count(voters.length, 'voter')} ${healthy === 1 ? 'is' : 'are'} healthy`
+	if (healthy < needed) return ['bad', 'Too few voters are healthy', `${share}, and writes need ${needed}.`]
 	const lag = cluster.archive_lag_ms > ARCHIVE_LAG_MS ? 'behind' : 'up to date'
 	const reserve = healthy > needed ? `${healthy - needed === 1 ? 'one' : healthy - needed} may fail` : 'none may fail'
-	const detail = `${healthy} of ${count(voters.length, 'voter is', 'voters are')} healthy, so ${reserve}. ${cluster.archive === 'none' ? 'There is no archive' : `The ${cluster.archive} archive is ${lag}`}.`
+	const detail = `${share}, so ${reserve}. ${cluster.archive === 'none' ? 'There is no archive' : `The ${cluster.archive} archive is ${lag}`}.`
 
 	if (members.some(it => !it.healthy && !it.temporary)) return ['warn', 'The cluster is working, but not all members are healthy', detail]
 	return warnings.length > 0
@@ -35,33 +38,27 @@ function verdict(cluster) {
 
 /** @param {List<Namespace>} reading */
 function largestCard(reading) {
-	const title = 'Largest namespaces'
-	const id = (/** @type {Namespace} */ it) => it.name
-	const { rows, news } = steadyUnderPointer(title, reading.data?.items.slice(0, LARGEST) ?? [], id)
 	/** @type {Column<Namespace>[]} */
 	const columns = [
-		['Name', it => link('agents', { ns: it.name }, it.name)],
+		['Name', namespaceLink],
 		['Size', it => bytes(it.stats?.bytes ?? 0), 'number'],
 		['Quota used', it => meter(quotasOf(it)[0].fraction) ?? muted('no quota'), 'number']
 	]
 	const all = link('namespaces', { sort: 'bytes' }, `All ${reading.data?.total ? number(reading.data.total) : ''}`)
-	return card(
-		title,
-		[news, all],
-		loaded(reading, () => table(rows, { id, columns, style: 'slim' }))
-	)
+	return card('Largest namespaces', all, loaded(reading, ({ items }) => table(items, { id: it => it.name, columns, style: 'slim' })))
 }
 
-const firstSteps = () =>
-	card(
-		'First steps', null,
-		empty(
-			'The cluster holds no data yet',
-			'Start a session or create a task. They appear in the namespace default.',
-			`export HOLDFAST_ENDPOINTS=${location.origin}`, 'holdfast session append s1 --create --string hello',
-			'holdfast task create greeter'
-		)
-	)
+function firstSteps() {
+	const needsToken = token() || !may('write:default')
+	const text = [
+		'Start a session or create a task. They appear in the namespace default.',
+		needsToken && ' Replace TOKEN with a token that may write there.',
+		location.protocol === 'https:' && " If the nodes use the cluster's own authority, also set HOLDFAST_CA to the path of its ca.pem."
+	]
+	const settings = `export HOLDFAST_ENDPOINTS=${location.origin}${needsToken ? ' HOLDFAST_TOKEN=TOKEN' : ''}`
+	const commands = [settings, 'holdfast session append s1 --create --string hello', 'holdfast task create greeter']
+	return card('First steps', null, empty('The cluster holds no data yet', text, ...commands))
+}
 
 /** @param {Route} route */
 export function overviewScreen({ params }) {

@@ -1,8 +1,33 @@
 // Slow requests with what they waited for, and deletions and refusals with their token.
 import {
-	PAGE_SIZE, callout, capital, duration, empty, field, filters, h, heading, list, muted, read, shares, switcher,
-	time
+	PAGE_SIZE, callout, capital, card, duration, empty, exact, filter, filters, h, heading, linkWith, list, loaded, muted,
+	read, shares, switcher, table, time
 } from '../kit.js'
+
+export const REQUEST_KINDS = { slow: 'Slow requests', audit: 'Deletions and refusals' }
+export const UNLISTED =
+	"Only slow requests, deletions, administrative changes and refusals with 401 or 403 are kept. Refusals for a rate limit or a quota (429 and 507) are not. A restart empties a node's lists, but its log still has those requests."
+
+/** @type {[request: RegExp, name: string][]} The names of administrative changes, by method, route and detail. */
+const CHANGES = [
+	[/members.* drained:true/, 'Drain'],
+	[/members.* drained:false/, 'Undo drain'],
+	[/^DELETE.*members/, 'Remove member'],
+	[/^POST.*members/, 'Add member'],
+	[/members/, 'Change member'],
+	[/cluster\/transfer/, 'Transfer leadership'],
+	[/cluster\/time/, 'Accept time'],
+	[/^DELETE.*tokens/, 'Delete token'],
+	[/tokens/, 'Set token'],
+	[/^DELETE.*issuers/, 'Delete issuer'],
+	[/issuers/, 'Set issuer'],
+	[/^DELETE.*import/, 'Abort import'],
+	[/import/, 'Import'],
+	[/^PUT.*{ns}/, 'Set namespace'],
+	[/ mode:/, 'Change mode'],
+	[/ (max_\w+|writes_per_s|quotas):/, 'Change quotas'],
+	[/{ns}/, 'Change namespace']
+]
 
 /** @type {Record<string, [tone: string, text: string]>} */
 const WAITS = {
@@ -21,11 +46,17 @@ function waits({ waits }) {
 	return parts.length > 0 ? [parts.map(it => `${it.text} ${duration(it.value)}`).join(', '), shares(parts)] : muted('nothing')
 }
 
+/** @param {LoggedRequest} request */
+function actionOf({ action, method, route, target, detail }) {
+	const change = action === 'administer' && CHANGES.find(([pattern]) => pattern.test(`${method} ${route} ${detail}`))
+	return [h('b', change ? change[1] : capital(action.replaceAll('-', ' '))), ' ', h('code', exact(target ?? '')), h('span.detail', detail)]
+}
+
 /** @param {boolean} isAudit @returns {Column<LoggedRequest>[]} */
 const columns = isAudit => [
 	['Time', it => [time(it.at), h('span.detail', `on ${it.node}`)], 'short'],
-	isAudit && ['Action', it => [h('b', capital(it.action.replaceAll('-', ' '))), ' ', h('code', it.target), h('span.detail', it.detail)]],
-	['Request', it => [h('code', `${it.method} ${it.route?.replace('/v1/namespaces/{ns}/', '') ?? ''}`), h('code.detail', it.id)]],
+	isAudit && ['Action', actionOf, 'name'],
+	['Request', it => [h('code', `${it.method} ${it.route?.replace('/v1/namespaces/{ns}/', '') ?? ''}`), h('code.detail', it.id)], 'id'],
 	['Namespace', it => it.namespace ?? '–'],
 	['Token', it => it.token ?? muted('none')],
 	['Status', it => it.status, 'number'],
@@ -33,38 +64,60 @@ const columns = isAudit => [
 	!isAudit && ['Waited for', waits]
 ]
 
-/** The node sends its whole list, which is short. @param {List<LoggedRequest>} reading @param {Route['params']} params */
-function pageOf({ data, ...reading }, { q = '', cursor }) {
-	const matches = data?.items.filter(it => [it.id, it.target, it.namespace, it.token].some(text => (text ?? '').includes(q)))
-	const start = Number(cursor) || 0
-	const end = start + PAGE_SIZE
-	const page = matches && { items: matches.slice(start, end), next_cursor: end < matches.length ? String(end) : null }
-	return { ...reading, key: `${reading.key} ${start} ${q}`, data: page }
+/** @param {LoggedRequest} request */
+const id = ({ node, id, action, target }) => [node, id, action, target].join(' ')
+
+/** The node sends its whole list, which is short. @param {keyof REQUEST_KINDS} kind @returns {ListState<LoggedRequest>} */
+export function readRequests(kind, query = '') {
+	/** @type {List<LoggedRequest>} */
+	const { data, ...reading } = read('v1/requests', { kind })
+	const wanted = query.trim().toLowerCase()
+	const matches = (/** @type {LoggedRequest} */ it) => [it.id, it.target, it.namespace, it.token].some(text => text?.toLowerCase().includes(wanted))
+	return { ...reading, key: `${reading.key} ${wanted}`, data: data && { ...data, items: data.items.filter(matches) } }
 }
 
-/** @param {Route} route */
-export function requestsScreen({ params }) {
-	const isAudit = params.kind === 'audit'
-	/** @type {List<LoggedRequest>} */
-	const reading = read('v1/requests', { kind: isAudit ? 'audit' : 'slow' })
-	const missing = reading.data?.missing?.join(', ')
-	const title = isAudit ? 'Deletions and refusals' : 'Slow requests'
-	const none = isAudit
+/** The cursor names the last row of the previous page, because new requests shift the rows. @param {ListState<LoggedRequest>} reading */
+function pageOf({ data, ...reading }, cursor = '') {
+	const all = data?.items ?? []
+	const start = cursor ? all.findLastIndex(it => id(it) === cursor) + 1 || all.length : 0
+	const end = start + PAGE_SIZE
+	const page = data && { items: all.slice(start, end), next_cursor: end < all.length ? id(all[end - 1]) : null }
+	return { ...reading, key: `${reading.key} ${cursor}`, data: page }
+}
+
+/** @param {keyof REQUEST_KINDS} kind Of the tab that is not shown. @param {string} query */
+function otherMatches(kind, query) {
+	const reading = readRequests(kind, query)
+	if (!reading.data) return card(REQUEST_KINDS[kind], null, loaded(reading, () => null))
+	const rows = reading.data.items
+	const more = h('a', { href: linkWith({ kind, cursor: null }) }, rows.length > PAGE_SIZE ? `All ${rows.length} matches` : 'Open this tab')
+	return rows.length > 0 && card(REQUEST_KINDS[kind], more, table(rows.slice(0, PAGE_SIZE), { id, columns: columns(kind === 'audit') }))
+}
+
+/** @param {boolean} isAudit */
+const noRequests = isAudit =>
+	isAudit
 		? empty('No deletion or refusal was found', 'A request such as this one would be listed:', 'holdfast session delete ID')
-		: empty(
-				'No slow request was found',
-				'A request is listed if it takes longer than this setting of its node:',
-				'holdfastd --slow-request 500ms'
-			)
+		: empty('No slow request was found', 'A request is listed if it takes longer than this setting of its node:', 'holdfastd --slow-request 500ms')
+
+/** @param {Route} route */
+export function requestsScreen({ params: { q, cursor, ...params } }) {
+	const isAudit = params.kind === 'audit'
+	const kind = isAudit ? 'audit' : 'slow'
+	const reading = readRequests(kind, q)
+	const missing = reading.data?.missing?.join(', ')
+	const others = q && otherMatches(isAudit ? 'slow' : 'audit', q)
+	const none = q ? empty(others ? 'No match on this tab' : 'No request matches', '') : noRequests(isAudit)
 	const main = [
-		heading('Requests', 'Each node keeps the last 256 of each kind until it restarts.'),
+		heading('Requests', 'Each node keeps the last 256 of each kind.'),
 		switcher('tabs', 'Kind', [
 			['Slow', { kind: null, cursor: null }, !isAudit],
-			['Deletions and refusals', { kind: 'audit', cursor: null }, isAudit]
+			[REQUEST_KINDS.audit, { kind: 'audit', cursor: null }, isAudit]
 		]),
-		filters('Search', field('Request id, target, namespace or token', { name: 'q', value: params.q })),
+		filters(filter('Request id, target, namespace or token', 'q', q)),
 		missing && callout('warn', `The requests of ${missing} are missing`, 'A member is down, or did not respond in time.'),
-		list(title, pageOf(reading, params), { id: it => `${it.node} ${it.id} ${it.action} ${it.target}`, columns: columns(isAudit), none })
+		list(REQUEST_KINDS[kind], pageOf(reading, cursor), { id, columns: columns(isAudit), none }),
+		others, h('p.detail', UNLISTED)
 	]
 	return { main }
 }

@@ -1,11 +1,10 @@
 // One session: its events and drafts while they are written.
 import {
 	SessionLog, afterDraw, ago, announce, button, bytes, callout, clock, command, count, empty, field, go, h, heading,
-	keep, link, linkWith, loaded, may, pathIn, read, readPage, redraw, shorten, submitTo, switcher
+	keep, link, linkWith, loaded, may, pathIn, read, readPage, redraw, submitTo, switcher
 } from '../kit.js'
 import { deleteSessionButton } from '../actions/data.js'
-import { draftRow, eventRow } from './event.js'
-import { messageOf } from './message.js'
+import { draftRows, eventRows, spoken } from '../conversation/rows.js'
 import { sessionPanel } from './session-panel.js'
 import { sessionBadge, titleOf } from './sessions.js'
 import { taskPanel } from './task.js'
@@ -34,9 +33,7 @@ function openLog(path, at, readings) {
 		onFrame(type, event) {
 			if (!log.isLoaded || isEndInView()) afterDraw(() => end()?.scrollIntoView({ block: 'nearest' }))
 			if (['event', 'task', 'rewind', 'end'].includes(type)) timer ||= setTimeout(refresh, FRAME_REFRESH_MS)
-			if (!event) return
-			const { role, text } = messageOf(event)
-			announce(`${role}: ${shorten(text ?? `event ${event.seq}`, 300)}`)
+			if (event) announce(spoken(event))
 		}
 	})
 	return log
@@ -67,7 +64,7 @@ function events({ ns, params }, { id, first_seq }, readings) {
 		`log ${path} ${at} ${jumps}`, () => openLog(path, at, readings), it => it.close()
 	)
 	const shown = log.events.filter(it => it.seq >= (first_seq ?? 0)) // A trim sends no frame.
-	const rows = [shown.map(it => eventRow(it, params.view === 'json')), [...log.drafts].map(it => draftRow(...it))]
+	const rows = [eventRows(ns, id, shown, params.view === 'json'), draftRows(log.drafts, shown)]
 	const hasEarlier = log.hasEarlier && first_seq !== null && first_seq < (shown[0]?.seq ?? Infinity)
 	return [
 		loaded({ data: log.isLoaded || undefined, failure: log.failure }, () => [

@@ -1,7 +1,7 @@
 // The sessions of a namespace, by agent, user and status.
 import {
-	ago, badge, bytes, capital, choice, command, empty, field, filters, h, heading, link, list, number, pathIn,
-	readPage, shorten
+	ago, badge, bytes, capital, choice, command, empty, exact, filter, filters, h, heading, link, list, number, oneLine,
+	pathIn, readPage, shorten
 } from '../kit.js'
 
 const TONES = { active: 'good', paused: 'warn', closed: 'grey' }
@@ -10,7 +10,7 @@ const TONES = { active: 'good', paused: 'warn', closed: 'grey' }
 export const sessionBadge = ({ status }) => badge(`dot ${TONES[status]}`, capital(status))
 
 /** Empty if the session has none. @param {Session} session */
-export const titleOf = ({ metadata }) => shorten(metadata.title?.trim() ?? '', 100)
+export const titleOf = ({ metadata }) => shorten(oneLine(metadata.title ?? ''), 100)
 
 /** @param {Route} route */
 export function sessionsScreen({ ns, params: { agent, user, status, cursor } }) {
@@ -18,16 +18,16 @@ export function sessionsScreen({ ns, params: { agent, user, status, cursor } }) 
 	const main = [
 		heading('Sessions', ''),
 		filters(
-			'Search', field('Agent', { name: 'agent', value: agent }), field('User', { name: 'user', value: user }),
+			filter('Agent', 'agent', agent), filter('User', 'user', user),
 			choice('Status', 'status', status ?? '', [['', 'Any'], ...Object.keys(TONES).map(it => [it, capital(it)])])
 		),
 		list('Newest first', reading, {
 			id: it => it.id,
 			columns: [
-				['Session', it => [link('sessions', { ns, id: it.id }, h('code', it.id)), titleOf(it) && h('span.detail', titleOf(it))]],
+				['Session', it => [link('sessions', { ns, id: it.id }, h('code', it.id)), titleOf(it) && h('span.detail', titleOf(it))], 'name'],
 				['Status', sessionBadge, 'short'],
-				['Agent', it => it.agent_id ?? '–'],
-				['User', it => it.user_id ?? '–'],
+				['Agent', it => exact(it.agent_id ?? '–')],
+				['User', it => exact(it.user_id ?? '–')],
 				['Events', it => number(it.event_count), 'number'],
 				['Size', it => bytes(it.event_bytes), 'number'],
 				['Updated', it => ago(it.updated_at), 'number']

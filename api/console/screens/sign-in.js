@@ -1,24 +1,37 @@
 // Finds out who asks, and asks for a token if that has no rights.
 import {
-	access, asFailure, askForToken, bodyOf, button, commandLine, errorText, field, get, h, icon, redraw, sentence,
-	setToken, submitTo, token
+	Failure, access, asFailure, askForToken, bodyOf, button, commandLine, errorText, field, get, h, icon, redraw,
+	refreshers, send, sentence, setToken, submitTo, token
 } from '../kit.js'
 
 const isLoopback = /^(localhost|127(\.\d+){3}|\[::1\])$/.test(location.hostname)
 const mayAskForToken = location.protocol === 'https:' || isLoopback
 
+/** @param {Caller} caller */
+function admit(caller) {
+	if (token() && caller.warning) askForToken(sentence(caller.warning))
+	else if (caller.rights.length === 0) askForToken(token() ? 'This token has no rights.' : '')
+	else Object.assign(access, { caller, isSigningIn: false, refusal: '' })
+}
+
 export async function identify() {
 	try {
-		/** @type {Caller} */
-		const caller = await bodyOf(await get('v1/whoami'))
-		if (token() && caller.warning) askForToken(sentence(caller.warning))
-		else if (caller.rights.length === 0) askForToken(token() ? 'This token has no rights.' : '')
-		else Object.assign(access, { caller, isSigningIn: false, refusal: '' })
+		admit(await bodyOf(await get('v1/whoami')))
 	} catch (error) {
 		access.refusal = asFailure(error).message
 	}
 	redraw()
 }
+
+// Rights can change while the page is open. The screens report a node that fails, and a 401 ends the sign-in by itself.
+refreshers.add(async () => {
+	const known = access.caller
+	if (!known) return
+	const answer = await send('v1/whoami').then(bodyOf).catch(asFailure)
+	if (answer instanceof Failure || access.caller !== known || access.isSigningIn) return
+	admit(answer)
+	redraw()
+})
 
 /** @param {Values} values */
 function signIn(values) {

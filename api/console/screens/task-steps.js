@@ -1,5 +1,5 @@
 // The steps and waits of one task, oldest first. A value is read when it is opened.
-import { PAGE_SIZE, bodyOf, button, get, h, json, keep, loaded, pathIn, read, readWith, redraw, time } from '../kit.js'
+import { PAGE_SIZE, bodyOf, button, errorMessage, get, h, json, keep, loaded, pathIn, read, readWith, redraw, time } from '../kit.js'
 
 const OUTCOMES = { done: ['good', 'done'], failed: ['bad', 'failed'], waiting: ['info', 'waiting'], timed_out: ['grey', 'timed out'] }
 
@@ -51,7 +51,7 @@ async function fetchEntries(path, notes) {
 
 /** @param {StepRecord['error']} error @param {string} lead */
 const errorOf = (error, lead = '') => [
-	h('p.detail', lead, h('span.fault', String(error?.type ?? 'No type'))), h('pre.detail', String(error?.message ?? ''))
+	h('p.detail', lead, h('span.fault', String(error?.type ?? 'No type'))), errorMessage(error)
 ]
 
 /** @param {Entry['failures'][number]} failure */
@@ -83,7 +83,7 @@ export function stepList(ns, id) {
 			h('div', h('span', kind === 'wait' && 'Wait for ', h('code', name), `: ${outcome}`), time(record.ended_at ?? record.created_at)),
 			failures.map(failureOf),
 			error && !failures.at(-1)?.final && errorOf(error),
-			status === 'done' && !isMissing && button(isOpen ? 'Hide value' : 'Show value', set({ open: isOpen ? 0 : seq }), 'plain'),
+			status === 'done' && !isMissing && button(isOpen ? 'Hide value' : 'Show value', set({ open: isOpen ? 0 : seq }), 'link'),
 			isOpen && valueOf(path, record)
 		)
 	}

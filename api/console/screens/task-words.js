@@ -1,5 +1,5 @@
 // How the console words the status of a task and its reason for waiting.
-import { badge, between, h, shorten, since, until } from '../kit.js'
+import { badge, between, errorMessage, h, linkWith, since, until } from '../kit.js'
 
 /** @type {Record<Task['status'], [tone: string, name: string]>} */
 export const STATUSES = {
@@ -37,6 +37,9 @@ export const statusBadge = ({ status, cancelling, suspended_on }) =>
 		? badge('dot grey', 'Suspended')
 		: badge(`dot ${STATUSES[status][0]}`, cancelling && status === 'running' ? 'Cancelling' : STATUSES[status][1])
 
+/** Opens the task's panel. @param {string} id */
+export const taskLink = id => h('a', { href: linkWith({ task: id }) }, h('code', id))
+
 /** A holder is AGENT/INSTANCE. @param {string | null} holder */
 export const onWorker = holder => (holder ? ` on ${holder.split('/').pop()}` : '')
 
@@ -47,10 +50,10 @@ export const waitsForProvider = ({ waiting, error }) => waiting?.reason === 'bac
 
 /** @param {Task} task */
 export function progressOf({ status, waiting, error, holder, started_at, ended_at }) {
-	const message = h('span.detail', shorten(error?.message ?? '', 120))
+	const message = errorMessage(error, 120)
 	if (waitsForProvider({ waiting, error })) return [OUTAGE, message]
 	if (waiting)
-		return [reasonOf(waiting.reason).name, waiting.task_id ? ` (${waiting.task_id})` : waiting.until && `, for ${until(waiting.until)}`]
+		return [reasonOf(waiting.reason).name, waiting.task_id ? ` (${waiting.task_id})` : waiting.until && `, for ${waiting.reason === 'suspended' ? 'at most ' : ''}${until(waiting.until)}`]
 	if (status === 'running' && started_at) return `Running for ${since(started_at)}${onWorker(holder)}`
 	if (status === 'failed') return [h('span.fault', error?.type ?? 'Failed'), message]
 	return status === 'succeeded' && started_at ? `Took ${between(started_at, ended_at)}` : STATUSES[status][1]

@@ -1,14 +1,12 @@
 // One task: why it waits, its attempts, and its payload.
 import {
-	between, callout, command, commandLine, count, duration, facts, h, isAhead, json, link, linkWith, loaded, number, panel, pathIn,
-	read, readPage, section, time, until
+	between, callout, command, commandLine, count, duration, errorMessage, exact, facts, h, isAhead, json, link, loaded, panel,
+	pathIn, read, section, time, until
 } from '../kit.js'
-import { taskButtons } from '../actions/agent.js'
+import { taskButtons } from '../actions/task.js'
+import { childList } from './task-children.js'
 import { stepList } from './task-steps.js'
-import { OUTAGE, STATUSES, onWorker, reasonOf, statusBadge, waitsForProvider } from './task-words.js'
-
-/** @param {string} id */
-const taskLink = id => h('a', { href: linkWith({ task: id }) }, h('code', id))
+import { OUTAGE, STATUSES, onWorker, reasonOf, statusBadge, taskLink, waitsForProvider } from './task-words.js'
 
 /** @param {Task} task */
 function whyItWaits({ waiting, error, attempt, max_attempts, blocked_by, suspended_on, children = 0, waits_for_children }) {
@@ -18,7 +16,7 @@ function whyItWaits({ waiting, error, attempt, max_attempts, blocked_by, suspend
 	if (suspended_on && waiting.until)
 		return callout('info', 'Suspended', 'It waits for the signal ', h('code', suspended_on), `, for at most ${until(waiting.until)}.`)
 	if (waitsForProvider({ waiting, error }) && waiting.until)
-		return callout('warn', OUTAGE, `The next try is due in ${until(waiting.until)}.`, error?.message && h('pre.detail', error.message))
+		return callout('warn', OUTAGE, `The next try is due in ${until(waiting.until)}.`, errorMessage(error))
 	const { name, explanation } = reasonOf(waiting.reason)
 	const due =
 		waiting.until &&
@@ -35,7 +33,7 @@ const step = (tone, text, at, ...details) => h('li', { class: tone }, h('div', h
 /** @param {Pick<Attempt, 'error' | 'holder'>} attempt */
 const errorOf = ({ error, holder }) => [
 	h('p.detail', h('span.fault', error?.type ?? 'No type'), onWorker(holder)),
-	error?.message && h('pre.detail', error.message)
+	errorMessage(error)
 ]
 
 /** @param {Task} task */
@@ -67,7 +65,7 @@ function details(ns, task) {
 		['Agent', link('agents', { ns, id: agent_id, task: task.id }, agent_id)],
 		['Type', task.type],
 		['Session', session_id && link('sessions', { ns, id: session_id }, h('code', session_id))],
-		['User', user_id && link('sessions', { ns, user: user_id }, h('code', user_id))],
+		['User', user_id && link('sessions', { ns, user: user_id }, h('code', exact(user_id)))],
 		['Lane', lane !== session_id && lane],
 		['Blocks', blocks && taskLink(blocks)],
 		['Parent', parent && taskLink(parent)],
@@ -79,17 +77,6 @@ function details(ns, task) {
 		['Timeout', span(task.timeout_ms)],
 		['Retention', span(task.retention_ms)]
 	])
-}
-
-/** @param {string} ns @param {Task} task */
-function childList(ns, { id, children }) {
-	const { data } = readPage('tasks', { parent: id }, pathIn(ns))
-	if (!data?.items.length) return null
-	return section(
-		'Children', h('p.detail', `${number(children)} unfinished`, data.next_cursor && `. These are the newest ${data.items.length}.`),
-		h('ol.history.children', data.items.map(it => h('li', { class: STATUSES[it.status][0], key: it.id }, h('div', taskLink(it.id), statusBadge(it))))),
-		data.next_cursor && commandLine(command(ns, 'task list', [], { parent: id, all: true }))
-	)
 }
 
 /** @param {string} ns @param {string} id */

@@ -20,7 +20,7 @@
 #define MAX_BYTES ((size_t)200 * 1024)
 #define POLICY                                                                                     \
     "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "           \
-    "img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; "                    \
+    "img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; "              \
     "frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'\r\n"
 
 const struct route routes[] = {
