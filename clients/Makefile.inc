@@ -107,6 +107,7 @@ clients_tests = \
 	clients/typescript/test/full/chat-routes.test.js \
 	clients/typescript/test/full/chat-search.test.js \
 	clients/typescript/test/full/children.test.js \
+	clients/typescript/test/full/console-chats.test.js \
 	clients/typescript/test/full/example-balancer.test.js \
 	clients/typescript/test/full/example-outage.test.js \
 	clients/typescript/test/full/example-page.test.js \
@@ -141,7 +142,10 @@ clients_tests = \
 	clients/typescript/test/full/worker-batches.test.js \
 	clients/typescript/test/full/worker-outages.test.js \
 	tests/console/full/actions.test.js \
+	tests/console/full/dialogs.test.js \
 	tests/console/full/failover.test.js \
+	tests/console/full/layout.test.js \
+	tests/console/full/lists.test.js \
 	tests/console/full/questions.test.js \
 	tests/console/full/scale.test.js \
 	tests/console/full/screens.test.js \

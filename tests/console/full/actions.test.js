@@ -262,6 +262,6 @@ test('a deletion needs the right id, and spares an item that has changed', async
 
   await call('PUT', `/items/${encodeURIComponent(KEY)}`, 2)
   await page.keyboard.type(`${KEY.at(-1)}\n`)
-  await shows(dialog.getByRole('alert'), 'Nothing was changed')
+  await shows(dialog.getByRole('alert'), 'so it was not deleted')
   assert.equal(await call('GET', `/items/${encodeURIComponent(KEY)}`), 2)
 })

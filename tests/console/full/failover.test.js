@@ -116,6 +116,45 @@ test('with two nodes dead, sign-in and all screens work, and actions are disable
   )
 })
 
+test('without a leader, each dead node is listed once', async () => {
+  const other = await openPage(browser, nodes[0].url, { ignoreHTTPSErrors: true })
+  const local = cluster.client({ endpoints: nodes[0].url })
+  await until(async () => (await local.request('GET', '/v1/cluster')).body.warnings.some((it) => it.startsWith('n2 ')))
+  await signIn(other, cluster.token)
+  await shows(other, 'n2 is unreachable')
+  assert.equal(await other.locator('.concerns li', { hasText: /^n2 /i }).count(), 1)
+  await other.close()
+})
+
+/** A page in the first seconds of an outage, in which it does not know yet that the node has no leader. */
+async function openUnaware(t, view) {
+  const unaware = await openPage(browser, 'about:blank', { ignoreHTTPSErrors: true })
+  t.after(() => unaware.close())
+  await unaware.route('**/readyz', (route) => route.fulfill({ json: {} }))
+  await unaware.route('**/v1/namespaces?*', (route) =>
+    route.continue({ url: `${route.request().url()}&consistency=stale` }),
+  )
+  await unaware.goto(`${nodes[0].url}/ui/#/${view}`)
+  await signIn(unaware, cluster.token)
+  return unaware
+}
+
+test('the headline does not call a cluster with one of three voters working', async (t) => {
+  const unaware = await openUnaware(t, 'overview')
+  await shows(unaware, '1 of 3 voters')
+  assert.equal(await unaware.locator('h1').textContent(), 'Too few voters are healthy')
+})
+
+test('a write that finds no leader says so', async (t) => {
+  const unaware = await openUnaware(t, 'namespaces')
+  await buttonOf(unaware, 'Quotas of shop').click()
+  await unaware.getByLabel('Writes per second').fill('100')
+  const refusal = () => unaware.waitForResponse((it) => it.request().method() === 'PATCH')
+  await Promise.all([refusal(), unaware.keyboard.press('Enter')])
+  await skipAhead(unaware, 13_500)
+  assert.match(await unaware.getByRole('dialog').getByRole('alert').textContent(), /majority.*Nothing was changed\.$/)
+})
+
 test('with a leader again, the page reads linearizably and enables actions', async () => {
   await cluster.startNode(nodes[1])
   await page.getByRole('button', { name: 'Live from n1' }).waitFor()

@@ -10,15 +10,18 @@ const [browser, cluster] = await Promise.all([launchBrowser(), startCluster({ si
 const [node] = cluster.nodes
 const link = `${node.url}/ui/#/sessions?ns=default&id=chat`
 const token = cluster.newToken('oncall', 'admin')
-await cluster.api('POST', '/v1/namespaces/default/sessions/chat/events', {
-  create: {},
-  events: [{ type: 'message', data: 'a private word' }],
-})
 const page = await openPage(browser, link, { ignoreHTTPSErrors: true })
 const stored = () => page.evaluate(() => ({ session: Object.values(sessionStorage), local: localStorage.length }))
 
 after(() => browser.close())
 afterEach(() => assertClean(page))
+
+test('the first steps include the token, but not its secret', async () => {
+  const first = await openPage(browser, node.url, { ignoreHTTPSErrors: true })
+  await signIn(first, token)
+  assert.match(await first.locator('.command').first().textContent(), /HOLDFAST_TOKEN=TOKEN$/)
+  await first.close()
+})
 
 test('the form shows the command that makes a token, and refuses a wrong one', async () => {
   await shows(page, 'token create')
@@ -30,6 +33,10 @@ test('the form shows the command that makes a token, and refuses a wrong one', a
 })
 
 test('the token is kept in sessionStorage, and sent only as Authorization', async () => {
+  await cluster.api('POST', '/v1/namespaces/default/sessions/chat/events', {
+    create: {},
+    events: [{ type: 'message', data: 'a private word' }],
+  })
   await signIn(page, token)
   await shows(page, 'a private word')
   const stream = await until(() => apiRequests(page).find(isStream))
@@ -59,6 +66,16 @@ test('signing out forgets the token', async () => {
   await Promise.all([page.waitForEvent('load'), buttonOf(page, 'Sign out').click()])
   await page.getByLabel('Token').waitFor()
   assert.deepEqual(await stored(), { session: [], local: 0 })
+})
+
+test('an open tab notices that the rights of its token have changed', async () => {
+  await signIn(page, cluster.newToken('changing', 'read'))
+  await visit(page, 'sessions?ns=default&id=chat')
+  assert.ok(await buttonOf(page, 'Delete…').isDisabled())
+  await cluster.api('PATCH', '/v1/tokens/changing', { rights: ['write'] })
+  await skipAhead(page, 5000)
+  await shows(page.locator('.account'), '· write')
+  assert.ok(await buttonOf(page, 'Delete…').isEnabled())
 })
 
 test('after tls-required, the page links to itself with https://', async () => {

@@ -116,7 +116,7 @@ const rows = () =>
   page
     .locator('tbody tr')
     .evaluateAll((all) =>
-      all.map((row) => Array.from(row.querySelectorAll('a, .badge, .fault, code.detail'), (it) => it.textContent)),
+      all.map((row) => Array.from(row.querySelectorAll('a, .badge, .fault, pre'), (it) => it.textContent)),
     )
 
 test('the unsuccessful tasks of a user are listed with their messages and links', async () => {
@@ -132,6 +132,7 @@ test('the unsuccessful tasks of a user are listed with their messages and links'
   await page.keyboard.type('ann\n')
   await page.getByRole('link', { name: 'The sessions of this user' }).waitFor()
   assert.deepEqual(await rows(), [
+    ['fresh', 'Waiting'],
     ['waiting', WAITING, 'outage', '529 Overloaded'],
     ['refused', 'Failed', 'AuthError', 'Incorrect API key'],
   ])
@@ -173,12 +174,12 @@ test('the newest 20 tasks are examined', async () => {
   await fail('dan', 'old', OUTAGE)
   await create('dan', ...Array.from({ length: 19 }, (_, i) => `dan-${i}`))
   await search('dan')
-  assert.equal((await rows()).length, 1)
+  assert.equal((await rows()).at(-1)[0], 'old')
 
   await create('dan', 'dan-19')
   await page.reload()
-  await shows(page, 'No task has an error.')
   await shows(page, 'Only the newest 20 tasks were examined')
+  assert.equal((await rows()).at(-1)[0], 'dan-0')
   await shows(page, /holdfast .*task list --user dan --all/)
 })
 
@@ -208,7 +209,7 @@ test('only a valid user_id is looked up as a user', async () => {
 
   for (const text of [`${longest}d`, 'a\tb', 'a\u0085b']) {
     await search(text)
-    await shows(page, 'has no session, task or item with this id')
+    await shows(page, 'has no session, task, item or user with this id')
     assert.deepEqual(await page.getByRole('alert').allTextContents(), [])
     assert.ok(apiRequests(page).every((it) => new URL(it.url()).searchParams.get('user_id') !== text))
   }

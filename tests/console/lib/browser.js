@@ -56,7 +56,7 @@ export async function visit(page, view) {
     location.hash = `#/${view}`
     return Promise.resolve(changed).then(() => new Promise((resolve) => setTimeout(resolve)))
   }, view)
-  await page.locator('.screen').waitFor()
+  await page.locator('.screen').waitFor({ state: 'attached' })
   await page.getByText('Loading…', { exact: true }).first().waitFor({ state: 'detached' })
 }
 
