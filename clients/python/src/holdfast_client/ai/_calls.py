@@ -5,7 +5,6 @@ part, so only its `type` is certain.
 """
 
 from collections.abc import Callable
-from itertools import takewhile
 
 from ._values import Json, Message, Part, only, without
 
@@ -97,16 +96,6 @@ def with_decisions_closed(message: Message) -> Message:
     return map_calls(message, lambda call: closed_call(call) if is_decided(call) else call)
 
 
-def with_all_calls_closed(message: Message) -> Message:
-    """For a message that others follow. A provider may deliver its own tool's result later."""
-
-    def close(call: Part) -> Part:
-        is_providers = call.get("providerExecuted") and not approval_of(call)
-        return call if is_providers or call.get("state") == "input-streaming" else closed_call(call)
-
-    return map_calls(message, close)
-
-
 def _is_unusable(part: Part) -> bool:
     state = part.get("state")
     if not is_call(part):
@@ -128,34 +117,6 @@ def interrupted(message: Message) -> Message:
         {**message, "parts": parts},
         lambda call: call if call.get("state") == "approval-requested" else closed_call(call),
     )
-
-
-def _is_open_call(part: Part) -> bool:
-    return is_call(part) and not is_finished(part)
-
-
-def up_to_last_result(message: Message, stored: list[Part]) -> Message:
-    """The part of an answer that the next attempt continues. `stored` parts keep their places."""
-    parts: list[Part] = message["parts"]
-    added = [part for part in parts[len(stored) :] if not _is_open_call(part)]
-    # After a provider's own tool, the model's turn is not over, so nothing can continue from it.
-    own = (
-        i for i, part in enumerate(added, 1) if is_call(part) and not part.get("providerExecuted")
-    )
-    end = max(own, default=0)
-    earlier = [
-        parts[i] if i < len(parts) and not _is_open_call(parts[i]) else old
-        for i, old in enumerate(stored)
-    ]
-    kept = added[:end]
-    if end > 0 or any(
-        _is_open_call(old) and is_call(part) and is_finished(part)
-        for part, old in zip(earlier, stored, strict=True)
-    ):
-        # What the finished tools have written follows their calls, up to the next step.
-        step = takewhile(lambda part: part["type"] != "step-start", added[end:])
-        kept += filter(can_come_from_tool, step)
-    return {**message, "parts": [*earlier, *interrupted({**message, "parts": kept})["parts"]]}
 
 
 def _with_result(call: Part, given: Part) -> Part:

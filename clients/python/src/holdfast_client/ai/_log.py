@@ -3,7 +3,6 @@
 If consecutive messages have the same id, they are versions of one message, and the last one counts.
 """
 
-import re
 from collections.abc import AsyncGenerator, Iterator
 from contextlib import aclosing, contextmanager
 from dataclasses import dataclass, field, replace
@@ -64,11 +63,6 @@ def _prefix_of(task_id: str) -> str:
 def incomplete_event_of(task_id: str, message: Message) -> NewEvent:
     """The event's id names the task, which continues the answer if it runs again."""
     return {"id": _prefix_of(task_id) + new_id(), "type": MESSAGE, "data": message}
-
-
-def is_incomplete(entry: Entry) -> bool:
-    """Whether the event comes from `incomplete_event_of`, whose ids end with a UUIDv7."""
-    return re.search(r":[\da-f]{8}-[\da-f]{4}-7[\da-f-]{21}\Z", entry.event_id or "") is not None
 
 
 def is_left_by(task_id: str | None, event_id: str | None) -> bool:
