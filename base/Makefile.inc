@@ -89,6 +89,7 @@ unit_tests += \
 	tests/unit/base/net/test_tls \
 	tests/unit/base/os/test_cron \
 	tests/unit/base/os/test_files_replace \
+	tests/unit/base/os/test_background \
 	tests/unit/base/os/test_foreground \
 	tests/unit/base/os/test_log_calls \
 	tests/unit/base/os/test_log_ecs \
