@@ -96,6 +96,7 @@ unit_tests += \
 	tests/unit/base/os/test_saved_text \
 	tests/unit/base/os/test_usage \
 	tests/unit/base/os/test_zone \
+	tests/unit/base/text/test_base64 \
 	tests/unit/base/text/test_grammar \
 	tests/unit/base/text/test_quantity \
 	tests/unit/base/text/test_suggestion \
