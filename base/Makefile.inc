@@ -57,6 +57,7 @@ libbase_a_SOURCES = \
 	base/text/cron_field.c \
 	base/text/cron_interval.c \
 	base/text/cron_parser.h \
+	base/text/decimal.c base/text/decimal.h \
 	base/text/escape.c base/text/escape.h \
 	base/text/flags.c base/text/flags.h \
 	base/text/grammar.c base/text/grammar.h \
@@ -97,6 +98,7 @@ unit_tests += \
 	tests/unit/base/os/test_usage \
 	tests/unit/base/os/test_zone \
 	tests/unit/base/text/test_base64 \
+	tests/unit/base/text/test_decimal \
 	tests/unit/base/text/test_grammar \
 	tests/unit/base/text/test_quantity \
 	tests/unit/base/text/test_suggestion \

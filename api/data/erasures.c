@@ -9,6 +9,7 @@
 #include "api/thread/context.h"
 #include "api/thread/node_status.h"
 #include "api/thread/reads.h"
+#include "base/text/decimal.h"
 #include "base/text/grammar.h"
 #include "storage/nouns/erasure.h"
 
@@ -49,7 +50,7 @@ static void look_up(struct request *request, struct view *view)
     if (!page_namespace(request, view, &ns)) {
         return;
     }
-    if (param_parse_number(request->captures[0], &id)) {
+    if (decimal_parse_canonical(request->captures[0], &id)) {
         status = view_erasure(view, ns.id, id, &row);
     }
     if (status != STATUS_OK) {

@@ -4,27 +4,9 @@
 #include <strings.h>
 
 #include "base/core/check.h"
+#include "base/text/decimal.h"
 #include "base/text/grammar.h"
 #include "storage/json/jsontext.h"
-
-bool param_parse_number(struct slice text, uint64_t *number)
-{
-    uint64_t value = 0;
-
-    if (text.size == 0 || (text.size > 1 && text.data[0] == '0')) {
-        return false;
-    }
-    for (size_t i = 0; i < text.size; i++) {
-        uint64_t digit = (uint64_t)text.data[i] - '0';
-
-        if (text.data[i] < '0' || text.data[i] > '9' || value > (UINT64_MAX - digit) / 10) {
-            return false;
-        }
-        value = value * 10 + digit;
-    }
-    *number = value;
-    return true;
-}
 
 enum status param_id(struct input *input, unsigned nth, const struct id_kind *kind,
                      struct slice *id)
@@ -221,7 +203,7 @@ static uint64_t revision_of(struct slice tag)
     uint64_t revision;
 
     tag = without_coding(tag);
-    return param_parse_number(tag, &revision) && revision > 0 ? revision : NO_REVISION;
+    return decimal_parse_canonical(tag, &revision) && revision > 0 ? revision : NO_REVISION;
 }
 
 static bool take_tags(struct slice text, struct condition *condition)
@@ -279,7 +261,7 @@ enum status param_session_epoch(struct input *input, struct preconditions *preco
     struct slice text;
 
     preconditions->has_epoch = input_header(input, "Session-Epoch", &text);
-    if (preconditions->has_epoch && !param_parse_number(text, &preconditions->epoch)) {
+    if (preconditions->has_epoch && !decimal_parse_canonical(text, &preconditions->epoch)) {
         return input_refuse(input, PROBLEM_INVALID_FIELD, "Session-Epoch",
                             "Session-Epoch must be an integer: the epoch returned when the session "
                             "was claimed, or 0 if it has never been claimed");
@@ -300,7 +282,7 @@ enum status param_task_epoch(struct input *input, struct preconditions *precondi
     size = end == NULL ? 0 : (size_t)(end - text.data);
     preconditions->task_id = slice_of(text.data, size);
     if (!grammar_is_id(preconditions->task_id) ||
-        !param_parse_number(slice_from(text, size + 1), &preconditions->task_epoch)) {
+        !decimal_parse_canonical(slice_from(text, size + 1), &preconditions->task_epoch)) {
         return input_refuse(input, PROBLEM_INVALID_FIELD, "Task-Epoch",
                             "Task-Epoch must be the id and the epoch of a task, like t1=812");
     }

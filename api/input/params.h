@@ -50,7 +50,4 @@ enum consistency { CONSISTENCY_LINEARIZABLE, CONSISTENCY_STALE };
 MUST_USE enum status param_consistency(struct input *input, enum consistency *consistency,
                                        uint64_t *min_revision);
 
-/* Decimal digits only, without leading zeros, within 64 bits. */
-bool param_parse_number(struct slice text, uint64_t *number);
-
 #endif

@@ -2,12 +2,12 @@
 
 #include "api/metrics/metrics.h"
 #include "api/thread/reads.h"
+#include "base/text/decimal.h"
 
 #define RIGHTS_MS 15000u
 /* The range of the reconnection delay that clients get in the "retry" line. */
 #define RETURN_MS      1000u
 #define RETURN_LAST_MS 5000u
-#define MOST_DIGITS    19u
 
 /* Returns @most_ms minus a jitter of up to a third, so that the timers of thousands of streams
  * that began together do not fire together. The clock's microseconds are random enough. */
@@ -289,16 +289,13 @@ void live_body_respond_later(struct request *request)
 bool live_body_last_id(const struct request *request, uint64_t *id)
 {
     struct slice text;
-    uint64_t number = 0;
-    size_t i = 0;
 
     if ((!request_header(request, "last-event-id", &text) || text.size == 0) &&
         (!request_parameter(request, LIVE_BODY_LAST_ID, &text) || text.size == 0)) {
         return false;
     }
-    while (i < text.size && i < MOST_DIGITS && text.data[i] >= '0' && text.data[i] <= '9') {
-        number = 10 * number + (uint64_t)(text.data[i++] - '0');
+    if (!decimal_parse(text, id)) {
+        *id = UINT64_MAX;
     }
-    *id = i == text.size ? number : UINT64_MAX;
     return true;
 }

@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "base/core/check.h"
+#include "base/text/decimal.h"
 #include "base/text/utf8.h"
 #include "base/text/word_list.h"
 
@@ -122,17 +123,13 @@ static const char *take_host(struct slice *text, struct address *address)
 /* Parse ":PORT". @text may be empty if *@port holds a nonzero default. */
 static const char *take_port(struct slice text, bool may_be_0, uint16_t *port)
 {
-    unsigned value = 0;
-    bool is_valid = text.size > 1 && text.data[0] == ':';
+    uint64_t value;
 
     if (text.size == 0) {
         return *port == 0 ? "the port is missing" : NULL;
     }
-    for (size_t i = 1; i < text.size && is_valid; i++) {
-        value = value * 10 + (unsigned)(text.data[i] - '0');
-        is_valid = text.data[i] >= '0' && text.data[i] <= '9' && value <= UINT16_MAX;
-    }
-    if (!is_valid || (value == 0 && !may_be_0)) {
+    if (text.data[0] != ':' || !decimal_parse(slice_from(text, 1), &value) || value > UINT16_MAX ||
+        (value == 0 && !may_be_0)) {
         return may_be_0 ? "the port must be a number from 0 to 65535"
                         : "the port must be a number from 1 to 65535";
     }

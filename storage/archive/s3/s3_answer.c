@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/core/check.h"
+#include "base/text/decimal.h"
 #include "storage/archive/s3/s3_settings.h"
 #include "storage/archive/s3/xml.h"
 
@@ -82,26 +83,9 @@ struct listing {
     uint64_t size_bytes;
 };
 
-static bool parse_number(struct slice text, uint64_t *number)
-{
-    uint64_t value = 0;
-
-    if (text.size == 0 || text.size > 18) {
-        return false;
-    }
-    for (size_t i = 0; i < text.size; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9') {
-            return false;
-        }
-        value = value * 10 + (uint64_t)(text.data[i] - '0');
-    }
-    *number = value;
-    return true;
-}
-
 static void take_number(struct slice text, enum presence *presence, uint64_t *number)
 {
-    *presence = *presence == ABSENT && parse_number(text, number) ? PRESENT : WRONG;
+    *presence = *presence == ABSENT && decimal_parse(text, number) ? PRESENT : WRONG;
 }
 
 static bool end_object(struct listing *listing)

@@ -94,31 +94,6 @@ static void what_is_no_list_of_tags_is_refused(void **state)
     }
 }
 
-static void numbers_are_decimal_and_fit_64_bits(void **state)
-{
-    static const char *const bad[] = {"",
-                                      "-1",
-                                      "+1",
-                                      " 1",
-                                      "1 ",
-                                      "01",
-                                      "0x1",
-                                      "1e3",
-                                      "18446744073709551616",
-                                      "99999999999999999999"};
-    uint64_t number = 7;
-    (void)state;
-
-    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-        assert_false(param_parse_number(slice_of_string(bad[i]), &number));
-    }
-    assert_int_equal(number, 7);
-    assert_true(param_parse_number(slice_of_string("0"), &number));
-    assert_int_equal(number, 0);
-    assert_true(param_parse_number(slice_of_string("18446744073709551615"), &number));
-    assert_true(number == UINT64_MAX);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -127,7 +102,6 @@ int main(void)
         cmocka_unit_test(a_tag_that_is_no_revision_matches_nothing),
         cmocka_unit_test(tags_have_a_greatest_number),
         cmocka_unit_test(what_is_no_list_of_tags_is_refused),
-        cmocka_unit_test(numbers_are_decimal_and_fit_64_bits),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
