@@ -40,18 +40,6 @@ bool access_is_audited(const struct request *request, const struct response *res
             request->method != METHOD_HEAD && !is_batch(request));
 }
 
-/* Return the value of the response's Holdfast-Revision header, or 0 if it has none. */
-static uint64_t revision_of(const struct response *response)
-{
-    static const char name[] = "Holdfast-Revision: ";
-    const char *line =
-        response->headers.size == 0
-            ? NULL
-            : memmem(response->headers.data, response->headers.size, name, sizeof name - 1);
-
-    return line == NULL ? 0 : strtoull(line + sizeof name - 1, NULL, 10);
-}
-
 /* Return the "detail" of an error response as a quoted JSON string, so that no part of it can be
  * mistaken for another field of the log line. Details never contain a token. */
 static struct slice detail_of(const struct response *response)
@@ -137,7 +125,7 @@ static void add_fields(struct log_fields *fields, const struct request *request,
     log_fields_add_text(fields, "url.path", path_of(request));
     log_fields_add_number(fields, "status", response->status);
     log_fields_add_text(fields, "event.outcome", access_outcome(response->status));
-    log_fields_add_number(fields, "revision", revision_of(response));
+    log_fields_add_number(fields, "revision", response->revision);
 }
 
 void access_audit(const struct request *request, const struct response *response,
@@ -165,9 +153,8 @@ void access_audit(const struct request *request, const struct response *response
         is_refusal(response) ? "refused a request" : "answered a request",
         caller.size == 0 ? 1 : (int)caller.size, caller.size == 0 ? "-" : (const char *)caller.data,
         address, method_name(request->method), (int)path.size, (const char *)path.data,
-        response->status, revision_of(response), detail.size > 0 ? " detail=" : "",
-        (int)detail.size, (const char *)detail.data, request->id[0] != '\0' ? " id=" : "",
-        request->id);
+        response->status, response->revision, detail.size > 0 ? " detail=" : "", (int)detail.size,
+        (const char *)detail.data, request->id[0] != '\0' ? " id=" : "", request->id);
     buffer_close(&decoded);
     buffer_close(&caller);
 }

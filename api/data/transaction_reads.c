@@ -1,7 +1,5 @@
 #include "api/data/transaction_reads.h"
 
-#include <stdlib.h>
-
 #include "api/render/page.h"
 #include "api/render/render.h"
 #include "base/core/limits.h"
@@ -10,17 +8,6 @@
 static void capture(struct request *request, struct response *response)
 {
     *(struct response *)request->owner = *response; /* Takes ownership of the buffers. */
-}
-
-/* Return the revision in the response's ETag header, or 0 if there is none. */
-static uint64_t etag_of(struct response *response)
-{
-    static const char name[] = "ETag: \"";
-    const char *line;
-
-    buffer_append_byte(&response->headers, 0); /* NUL-terminate for strstr(). */
-    line = strstr((const char *)response->headers.data, name);
-    return line == NULL ? 0 : strtoull(line + strlen(name), NULL, 10);
 }
 
 /* True if this read fails the whole transaction. 404 and 410 are ordinary results. */
@@ -60,7 +47,7 @@ static void append(struct buffer *text, struct response *response, bool is_first
     bool is_json =
         response->content_type == NULL || strcmp(response->content_type, "application/json") == 0;
 
-    render_result_head(text, is_first, response->status, etag_of(response));
+    render_result_head(text, is_first, response->status, response->etag);
     if (response->status == 200) {
         render_result_value(text, is_json, buffer_slice(&response->body));
     }

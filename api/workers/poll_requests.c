@@ -13,6 +13,7 @@
 #include "api/input/params.h"
 #include "api/render/page.h"
 #include "api/render/render.h"
+#include "api/render/render_tasks.h"
 #include "api/thread/context.h"
 #include "api/thread/reads.h"
 #include "api/workers/handlers.h"
@@ -21,8 +22,6 @@
 #include "base/core/memory.h"
 #include "base/text/grammar.h"
 #include "storage/tasks/look.h"
-
-#define NOTHING "{\"tasks\":[],\"stop\":{}}"
 
 /* --- Reading a request --- */
 
@@ -86,7 +85,7 @@ void poll_answer_nothing(struct request *request)
 {
     struct response response = {.status = 200};
 
-    buffer_append_string(&response.body, NOTHING);
+    (void)render_polled(&response.body, slice_of(NULL, 0)); /* An empty list is valid. */
     request_respond(request, &response);
 }
 
@@ -278,9 +277,8 @@ bool polls_take_back(struct request *request, struct response *response)
     if (request_header(request, "idempotency-key", &key)) {
         return false;
     }
-    if (poll == NULL || response->status != 200 || thread->is_draining ||
-        api_now_ms(thread) >= poll->until_ms ||
-        !slice_equals_string(buffer_slice(&response->body), NOTHING)) {
+    if (poll == NULL || !response->is_empty_poll || thread->is_draining ||
+        api_now_ms(thread) >= poll->until_ms) {
         return false;
     }
     view = reads_view_begin(thread->reads);
