@@ -220,63 +220,14 @@ char *authority_file_locate(const char *directory)
     return (char *)path.data;
 }
 
-/* If running as root, give the file to the owner of its directory, so the daemon can read it. */
-static void give_to_owner(int fd, const char *path)
-{
-    const char *end = strrchr(path, '/');
-    char *directory = end == NULL ? memory_copy_string(".") : memory_copy_string(path);
-    struct stat facts;
-
-    if (end != NULL) {
-        directory[end == path ? 1 : end - path] = '\0';
-    }
-    if (geteuid() == 0 && stat(directory, &facts) == 0 &&
-        fchown(fd, facts.st_uid, facts.st_gid) != 0) {
-        log_warn("tls", "could not change the owner of \"{path}%s\" to that of its directory: %s",
-                 path, strerror(errno));
-    }
-    free(directory);
-}
-
-static enum status write_beside(const char *path, const char *beside,
-                                const struct authority *authority, struct error *error)
-{
-    struct buffer pem = BUFFER_EMPTY;
-    enum status status;
-    int fd;
-
-    (void)unlink(beside); /* An interrupted write may have left this file. */
-    fd = open(beside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
-    if (fd < 0) {
-        return files_error("create", beside, error);
-    }
-    authority_write(authority, &pem);
-    status = files_write(fd, buffer_slice(&pem), beside, error);
-    forget_text(&pem);
-    give_to_owner(fd, path);
-    if (status == STATUS_OK && fsync(fd) != 0) {
-        status = files_error("write", beside, error);
-    }
-    if (close(fd) != 0 && status == STATUS_OK) {
-        status = files_error("write", beside, error);
-    }
-    return status;
-}
-
 enum status authority_file_store(const char *path, const struct authority *authority,
                                  struct error *error)
 {
-    char *beside = files_join(path, ".new");
-    enum status status = write_beside(path, beside, authority, error);
+    struct buffer pem = BUFFER_EMPTY;
+    enum status status;
 
-    if (status == STATUS_OK && rename(beside, path) != 0) {
-        status = files_error("replace", path, error);
-    }
-    if (status == STATUS_OK) {
-        status = files_sync_parent(path, error);
-    } else {
-        (void)unlink(beside); /* Best effort: the temporary file may not exist. */
-    }
-    free(beside);
+    authority_write(authority, &pem);
+    status = files_store(path, buffer_slice(&pem), error);
+    forget_text(&pem);
     return status;
 }

@@ -14,6 +14,7 @@
 
 #include "base/core/memory.h"
 #include "base/os/foreground.h"
+#include "base/os/log.h"
 #include "base/os/usage.h"
 
 enum status files_error(const char *action, const char *path, struct error *error)
@@ -248,6 +249,63 @@ enum status files_sync_parent(const char *path, struct error *error)
     if (fd >= 0) {
         (void)close(fd); /* Nothing was written through it. */
     }
+    return status;
+}
+
+/* If running as root, give the file to the owner of its directory, so the daemon can read it. */
+static void give_to_owner(int fd, const char *path)
+{
+    const char *end = strrchr(path, '/');
+    char *directory = end == NULL ? memory_copy_string(".") : memory_copy_string(path);
+    struct stat facts;
+
+    if (end != NULL) {
+        directory[end == path ? 1 : end - path] = '\0';
+    }
+    if (geteuid() == 0 && stat(directory, &facts) == 0 &&
+        fchown(fd, facts.st_uid, facts.st_gid) != 0) {
+        log_warn("node", "could not change the owner of \"{path}%s\" to that of its directory: %s",
+                 path, strerror(errno));
+    }
+    free(directory);
+}
+
+static enum status write_beside(const char *path, const char *beside, struct slice bytes,
+                                struct error *error)
+{
+    enum status status;
+    int fd;
+
+    (void)unlink(beside); /* An interrupted write may have left this file. */
+    fd = open(beside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
+    if (fd < 0) {
+        return files_error("create", beside, error);
+    }
+    status = files_write(fd, bytes, beside, error);
+    give_to_owner(fd, path);
+    if (status == STATUS_OK && fsync(fd) != 0) {
+        status = files_error("write", beside, error);
+    }
+    if (close(fd) != 0 && status == STATUS_OK) {
+        status = files_error("write", beside, error);
+    }
+    return status;
+}
+
+enum status files_store(const char *path, struct slice bytes, struct error *error)
+{
+    char *beside = files_join(path, ".new");
+    enum status status = write_beside(path, beside, bytes, error);
+
+    if (status == STATUS_OK && rename(beside, path) != 0) {
+        status = files_error("replace", path, error);
+    }
+    if (status == STATUS_OK) {
+        status = files_sync_parent(path, error);
+    } else {
+        (void)unlink(beside); /* Best effort: the temporary file may not exist. */
+    }
+    free(beside);
     return status;
 }
 

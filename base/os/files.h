@@ -70,6 +70,10 @@ MUST_USE enum status files_remove_directory(const char *path, struct error *erro
 /* Make durable what was made, renamed or removed beside @path. */
 MUST_USE enum status files_sync_parent(const char *path, struct error *error);
 
+/* Create or replace a small file, atomically and durably, by way of "@path.new". Only its owner may
+ * read it. If this process runs as root, that is the owner of the directory. */
+MUST_USE enum status files_store(const char *path, struct slice bytes, struct error *error);
+
 /* Create a directory for this user alone, durably, unless it exists. A parent that may not be read
  * cannot be synced, which is no error. */
 MUST_USE enum status files_make_directory(const char *path, struct error *error);

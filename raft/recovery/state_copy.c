@@ -59,29 +59,14 @@ enum status state_copy_write(const char *directory, const struct state_copy *cop
                              struct error *error)
 {
     char *path = files_join(directory, RECORD);
-    char *new_path = files_join(path, ".new");
-    const int fd = open(new_path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    enum status status = fd >= 0 ? STATUS_OK : files_error("create", new_path, error);
+    struct buffer text = BUFFER_EMPTY;
+    enum status status;
 
-    if (status == STATUS_OK) {
-        struct buffer text = BUFFER_EMPTY;
-
-        /* Neither string needs JSON escaping. */
-        buffer_append_format(&text,
-                             "{\"cluster_id\": \"%s\", \"prepared\": %s, \"goal\": \"%s\"}\n",
-                             copy->cluster_id, copy->is_prepared ? "true" : "false", copy->goal);
-        status = files_write(fd, buffer_slice(&text), new_path, error);
-        if (status == STATUS_OK && fsync(fd) != 0) {
-            status = files_error("flush", new_path, error);
-        }
-        (void)close(fd); /* The file was synced, or the write has already failed. */
-        buffer_close(&text);
-    }
-    if (status == STATUS_OK) {
-        status = rename(new_path, path) == 0 ? files_sync_parent(path, error)
-                                             : files_error("replace", path, error);
-    }
-    free(new_path);
+    /* Neither string needs JSON escaping. */
+    buffer_append_format(&text, "{\"cluster_id\": \"%s\", \"prepared\": %s, \"goal\": \"%s\"}\n",
+                         copy->cluster_id, copy->is_prepared ? "true" : "false", copy->goal);
+    status = files_store(path, buffer_slice(&text), error);
+    buffer_close(&text);
     free(path);
     return status;
 }
