@@ -4,6 +4,8 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <stdlib.h>
+#include <time.h>
 #include <stdio.h>
 
 #include <cmocka.h>
@@ -109,6 +111,19 @@ static void a_moment_is_written_in_utc_with_milliseconds(void **state)
     assert_string_equal(text, "584556019-04-03T14:25:51.615Z");
 }
 
+/* With such a zone in TZ, timegm() is 27 s late. */
+static void leap_seconds_of_the_local_zone_do_not_count(void **state)
+{
+    uint64_t ms;
+
+    (void)state;
+    assert_int_equal(setenv("TZ", "right/UTC", 1), 0);
+    tzset();
+    assert_true(timestamp_parse("2024-02-29T23:59:59.007Z", &ms));
+    assert_int_equal(ms, 1709251199007);
+    assert_int_equal(unsetenv("TZ"), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -116,6 +131,7 @@ int main(void)
         cmocka_unit_test(milliseconds_count),
         cmocka_unit_test(what_could_be_another_moment_is_refused),
         cmocka_unit_test(a_moment_is_written_in_utc_with_milliseconds),
+        cmocka_unit_test(leap_seconds_of_the_local_zone_do_not_count),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
