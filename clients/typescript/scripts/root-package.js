@@ -3,9 +3,9 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 
 const FOLDER = 'clients/typescript'
-// The root needs only the compiler, and its own scripts are not all ES modules.
+// The root needs only what the build uses, and its own scripts are not all ES modules.
 const NOT_COPIED = ['type', 'files', 'scripts', 'devDependencies']
-const COMPILER = ['@types/node', 'typescript']
+const FOR_BUILD = ['@noble/hashes', '@types/node', 'esbuild', 'eventsource-parser', 'typescript']
 
 const path = new URL('../../../package.json', import.meta.url)
 const current = readFileSync(path, 'utf8')
@@ -17,7 +17,7 @@ const root = {
   private: true,
   files: [...client.files, 'package.json', 'README.md'].map((name) => `${FOLDER}/${name}`),
   scripts: { prepare: `node ${FOLDER}/scripts/build.js --noCheck --noResolve` },
-  devDependencies: Object.fromEntries(COMPILER.map((name) => [name, client.devDependencies[name]])),
+  devDependencies: Object.fromEntries(FOR_BUILD.map((name) => [name, client.devDependencies[name]])),
 }
 const wanted = `${JSON.stringify(root, null, 2)}\n`
 

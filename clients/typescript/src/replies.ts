@@ -1,7 +1,7 @@
 // Whether a 2xx response is a node's answer to this request. A balancer can send one by itself, and a proxy can change the request.
 import type { HttpRequest, HttpResponse } from './transport.js'
 
-// Each JSON response below /v1/namespaces has one of these members. Python and the command line have the same list.
+// Each JSON response below /v1/namespaces has one of these members. Python has the same list.
 const MEMBERS = 'revision items results tasks epoch last_seq seq parts more deleted next_batch'.split(' ')
 const ITEM = /^\/v1\/namespaces\/[^/]+\/items\/(.+)/
 const CREATABLE = /^\/v1\/namespaces\/[^/]+\/(items|sessions|schedules)\//
