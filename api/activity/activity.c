@@ -89,14 +89,14 @@ uint64_t activity_leaderless_at_ms(const struct activity *activity)
     return atomic_load_explicit(&activity->leaderless_at_ms, memory_order_relaxed);
 }
 
-static void note_leader(struct rate_step *step, const struct node_status *status)
+static void note_leader(struct rate_interval *interval, const struct node_status *status)
 {
-    step->term = status->term;
-    step->is_leader = status->state == NODE_LEADER;
-    step->leader[0] = '\0';
+    interval->term = status->term;
+    interval->is_leader = status->state == NODE_LEADER;
+    interval->leader[0] = '\0';
     for (unsigned i = 0; i < status->n_members && status->leaderless_ms == 0; i++) {
         if (status->members[i].id == status->leader_id) {
-            memcpy(step->leader, status->members[i].name, sizeof step->leader);
+            memcpy(interval->leader, status->members[i].name, sizeof interval->leader);
         }
     }
 }
@@ -109,23 +109,23 @@ void activity_sample(struct activity *activity, const struct node_status *status
     bool is_up_to_date = (status->causes & CATCHING_UP) == 0;
     unsigned n_counts =
         is_up_to_date && activity->was_up_to_date ? RATE_COUNTS : RATE_REQUEST_COUNTS;
-    struct rate_step *step;
+    struct rate_interval *interval;
 
     if (status->leader_id == 0 || status->leaderless_ms > 0) {
         atomic_store_explicit(&activity->leaderless_at_ms, now_ms, memory_order_relaxed);
     }
-    step = rate_history_step(&activity->history, status->time_ms);
+    interval = rate_history_interval(&activity->history, status->time_ms);
     for (const struct thread_counters *t = activity->threads; t != NULL; t = t->next) {
         for (unsigned i = 0; i < RATE_REQUEST_COUNTS; i++) {
             totals[i] += atomic_load_explicit(&t->counters.counts[i], memory_order_relaxed);
         }
     }
     for (unsigned i = 0; i < n_counts; i++) {
-        step->counts[i] += totals[i] - activity->sampled[i];
+        interval->counts[i] += totals[i] - activity->sampled[i];
     }
     memcpy(activity->sampled, totals, sizeof totals);
     activity->was_up_to_date = is_up_to_date;
-    note_leader(step, status);
+    note_leader(interval, status);
 }
 
 static void report_list(struct activity *activity, enum activity_list list, struct buffer *report)

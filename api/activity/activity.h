@@ -7,7 +7,7 @@
 
 #include <stdatomic.h>
 
-#include "api/activity/rate_steps.h"
+#include "api/activity/rate_intervals.h"
 #include "api/activity/request_record.h"
 #include "raft/model/requests.h"
 #include "raft/model/status.h"

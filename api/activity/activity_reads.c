@@ -39,19 +39,19 @@ static void render_text(struct buffer *text, const char *lead, struct slice valu
 
 /* --- Rates --- */
 
-static void render_step(struct buffer *text, const struct rate_step *step)
+static void render_interval(struct buffer *text, const struct rate_interval *interval)
 {
-    render_member_time_or_null(text, "{\"at\":", step->number * RATE_STEP_MS);
-    render_member_number(text, ",\"reads\":", step->counts[RATE_READS]);
-    render_member_number(text, ",\"writes\":", step->counts[RATE_WRITES]);
-    render_member_number(text, ",\"errors\":", step->counts[RATE_ERRORS]);
+    render_member_time_or_null(text, "{\"at\":", interval->number * RATE_INTERVAL_MS);
+    render_member_number(text, ",\"reads\":", interval->counts[RATE_READS]);
+    render_member_number(text, ",\"writes\":", interval->counts[RATE_WRITES]);
+    render_member_number(text, ",\"errors\":", interval->counts[RATE_ERRORS]);
     for (unsigned i = 0; i <= RATE_BOUNDS; i++) {
         render_member_number(text, i == 0 ? ",\"response_times\":[" : ",",
-                             step->counts[RATE_FIRST_BUCKET + i]);
+                             interval->counts[RATE_FIRST_BUCKET + i]);
     }
-    render_member_number(text, "],\"tasks_succeeded\":", step->counts[RATE_TASKS_SUCCEEDED]);
-    render_member_number(text, ",\"tasks_failed\":", step->counts[RATE_TASKS_FAILED]);
-    render_text(text, ",\"leader\":", slice_of_string(step->leader));
+    render_member_number(text, "],\"tasks_succeeded\":", interval->counts[RATE_TASKS_SUCCEEDED]);
+    render_member_number(text, ",\"tasks_failed\":", interval->counts[RATE_TASKS_FAILED]);
+    render_text(text, ",\"leader\":", slice_of_string(interval->leader));
     buffer_append_byte(text, '}');
 }
 
@@ -64,14 +64,14 @@ static void render_rates(struct buffer *text, struct collection *collection)
     for (unsigned i = 0; i < survey->n_members; i++) {
         collection->has_report[i] = rate_sum_add(sum, buffer_slice(&survey->members[i].report));
     }
-    render_member_number(text, "{\"step_ms\":", RATE_STEP_MS);
+    render_member_number(text, "{\"step_ms\":", RATE_INTERVAL_MS);
     for (unsigned i = 0; i < RATE_BOUNDS; i++) {
         render_member_number(text, i == 0 ? ",\"bounds_ms\":[" : ",", rate_bounds_ms[i]);
     }
     buffer_append_string(text, "],\"steps\":[");
-    for (unsigned i = sum->first; i < sum->n_steps; i++) {
+    for (unsigned i = sum->first; i < sum->n_intervals; i++) {
         buffer_append_string(text, i == sum->first ? "" : ",");
-        render_step(text, &sum->steps[i]);
+        render_interval(text, &sum->intervals[i]);
     }
     buffer_append_byte(text, ']');
     free(sum);
@@ -218,14 +218,14 @@ static void collect(struct request *request, enum activity_topic topic, uint32_t
 void rates_get(struct request *request)
 {
     static const char *const names[] = {"steps", NULL};
-    uint64_t steps = RATE_STEPS;
+    uint64_t intervals = RATE_INTERVALS;
     struct input input;
     bool is_given;
 
     input_init(&input, request);
     if (input_allow(&input, names) == STATUS_OK &&
-        param_number(&input, "steps", 1, RATE_STEPS, &steps, &is_given) == STATUS_OK) {
-        collect(request, TOPIC_RATES, (uint32_t)steps);
+        param_number(&input, "steps", 1, RATE_INTERVALS, &intervals, &is_given) == STATUS_OK) {
+        collect(request, TOPIC_RATES, (uint32_t)intervals);
     } else {
         input_answer_refusal(&input);
     }

@@ -3,8 +3,8 @@
 #ifndef HOLDFAST_API_RENDER_WAITING_H
 #define HOLDFAST_API_RENDER_WAITING_H
 
-#include "storage/tasks/look.h"
 #include "storage/tasks/summary.h"
+#include "storage/tasks/task_view.h"
 
 /* The context of a read: the view, the namespace and the current time. */
 struct render_scene {

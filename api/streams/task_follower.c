@@ -3,8 +3,8 @@
 #include "api/access/scope.h"
 #include "api/render/render_tasks.h"
 #include "storage/state/change.h"
-#include "storage/tasks/look.h"
 #include "storage/tasks/task.h"
+#include "storage/tasks/task_view.h"
 
 /* Maximum size of follower->ids. Further ids are reread from the change log, which is slower. */
 #define MOST_IDS_BYTES 4096u
@@ -97,7 +97,7 @@ static enum status write_newest(struct pass *pass)
     const struct task_filter filter = {.session_id = pass->session->id, .order = ORDER_DESC};
     struct buffer position = BUFFER_EMPTY;
     enum status status =
-        look_tasks(pass->view, pass->namespace_id, &filter, &position, take_newest, pass);
+        view_tasks(pass->view, pass->namespace_id, &filter, &position, take_newest, pass);
 
     buffer_close(&position);
     return status;
@@ -111,7 +111,7 @@ static enum status write_first(struct pass *pass)
     struct task_follower *follower = pass->follower;
 
     if (follower->wants_unfinished) {
-        enum status status = look_tasks(pass->view, pass->namespace_id, &filter, &follower->cursor,
+        enum status status = view_tasks(pass->view, pass->namespace_id, &filter, &follower->cursor,
                                         take_unfinished, pass);
 
         if (status != STATUS_OK || follower->cursor.size > 0) {
@@ -129,7 +129,7 @@ static enum status write_first(struct pass *pass)
 static enum status write_task(struct pass *pass, struct slice id)
 {
     struct task_row row;
-    enum status status = look_task(pass->view, pass->namespace_id, id, &row);
+    enum status status = view_task(pass->view, pass->namespace_id, id, &row);
 
     if (status == STATUS_OK && slice_equals(row.session_id, pass->session->id)) {
         write_row(pass, &row);

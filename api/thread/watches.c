@@ -18,7 +18,7 @@
 #include "base/core/check.h"
 #include "base/core/memory.h"
 #include "base/os/watchdog.h"
-#include "storage/tasks/look.h"
+#include "storage/tasks/task_view.h"
 
 #define MOST_STEPS   2000u /* on_revision() yields after this many revisions and changes. */
 #define PREFIX_BYTES 255u  /* Longer prefixes are truncated to this size. */
@@ -195,7 +195,7 @@ static enum status tell_of_task(struct watches *watches, struct view *view,
     if (!has_kind(watches, WATCH_SESSION)) {
         return STATUS_OK;
     }
-    status = look_task(view, change->namespace_id, change->name, &task);
+    status = view_task(view, change->namespace_id, change->name, &task);
     if (status == STATUS_OK) {
         tell(watches, WATCH_SESSION, change->namespace_id, task.session_id, news);
     }

@@ -49,7 +49,7 @@ static void look_up_agent(struct request *request, struct view *view)
     if (!open_scene(request, view, &scene)) {
         return;
     }
-    status = look_agent(view, scene.namespace_id, request->captures[0], &row, &counts);
+    status = view_agent(view, scene.namespace_id, request->captures[0], &row, &counts);
     if (status == STATUS_OK) {
         status = render_read_agent(&response.body, &scene, &row, &counts);
     }
@@ -88,7 +88,7 @@ static void look_up_instance(struct request *request, struct view *view)
         return;
     }
     status =
-        look_instance(view, scene.namespace_id, request->captures[0], request->captures[1], &row);
+        view_instance(view, scene.namespace_id, request->captures[0], request->captures[1], &row);
     if (status == STATUS_OK) {
         status = render_read_instance(&response.body, &scene, &row);
     }
@@ -188,9 +188,9 @@ static void answer_list(struct request *request, struct view *view, void *data)
     }
     page_begin(&list->page, query);
     status = request->n_captures == 0
-                 ? look_agents(view, list->scene.namespace_id, query->order, &query->position,
+                 ? view_agents(view, list->scene.namespace_id, query->order, &query->position,
                                add_agent, list)
-                 : look_instances(view, list->scene.namespace_id, request->captures[0],
+                 : view_instances(view, list->scene.namespace_id, request->captures[0],
                                   query->order, &query->position, add_instance, list);
     status = status == STATUS_OK ? list->status : status;
     if (page_end(&list->page, query, request, view, status)) {
@@ -231,7 +231,7 @@ static enum status render_ranked(struct request *request, struct view *view,
     struct agent_counts counts;
     struct agent_row row;
     enum status status =
-        look_agent(view, ns->id, slice_of(place->agent_id, place->agent_id_size), &row, &counts);
+        view_agent(view, ns->id, slice_of(place->agent_id, place->agent_id_size), &row, &counts);
 
     if (status == STATUS_OK) {
         row.metadata = slice_of_string("{}");

@@ -7,8 +7,8 @@
 #include "api/thread/watches.h"
 #include "base/core/memory.h"
 #include "storage/tasks/held.h"
-#include "storage/tasks/look.h"
 #include "storage/tasks/task.h"
+#include "storage/tasks/task_view.h"
 
 struct holding {
     struct watch watch; /* watch_name() returns the task id. */
@@ -44,7 +44,7 @@ static bool is_current(struct view *view, const struct holding *holding)
 {
     struct task_row row;
 
-    return look_task(view, holding->all->namespace_id, watch_name(&holding->watch), &row) ==
+    return view_task(view, holding->all->namespace_id, watch_name(&holding->watch), &row) ==
                STATUS_OK &&
            task_is_unfinished(&row) && row.epoch == holding->epoch && row.cancelled_at_ms == 0;
 }

@@ -21,7 +21,7 @@
 #include "api/workers/worker_fields.h"
 #include "base/core/memory.h"
 #include "base/text/grammar.h"
-#include "storage/tasks/look.h"
+#include "storage/tasks/task_view.h"
 
 /* --- Reading a request --- */
 
@@ -54,11 +54,11 @@ static enum status poll_operation(struct input *input, struct operation *operati
     return read_poll(input, &operation->poll, &wait_ms);
 }
 
-void poll_go(struct request *request)
+void poll_submit(struct request *request)
 {
     /* Recheck the rights: the token may have changed while the poll waited. */
     if (access_allow(request, request->right)) {
-        request->on_written = polls_take_back;
+        request->on_written = polls_wait_if_empty;
         write_request(request, poll_operation, WRITE_ANSWER_ROW);
     }
 }
@@ -73,7 +73,7 @@ bool poll_is_outdated(struct request *request, struct view *view, uint64_t names
 
     input_init(&input, request);
     is_outdated = read_poll(&input, &given, &wait_ms) != STATUS_OK ||
-                  look_poll(view, namespace_id, &given, &found) != STATUS_OK ||
+                  view_poll(view, namespace_id, &given, &found) != STATUS_OK ||
                   (found.outlook != POLL_WAITS && !found.can_take);
     input_close(&input);
     return is_outdated;
@@ -130,7 +130,7 @@ static void limit_wait(struct poll *poll, uint64_t ttl_ms)
 static void take(struct input *input, struct operation *operation, uint64_t wait_ms)
 {
     (void)keep(input->request, &operation->poll, wait_ms);
-    input->request->on_written = polls_take_back;
+    input->request->on_written = polls_wait_if_empty;
     write_operation(input, operation, WRITE_ANSWER_ROW);
 }
 
@@ -158,7 +158,7 @@ static void look(struct input *input, struct view *view, struct operation *opera
     if (!page_namespace(request, view, &ns)) {
         return;
     }
-    status = look_poll(view, ns.id, &operation->poll, &found);
+    status = view_poll(view, ns.id, &operation->poll, &found);
     if (status != STATUS_OK) {
         page_fail(request, view, status);
         return;
@@ -170,7 +170,7 @@ static void look(struct input *input, struct view *view, struct operation *opera
     case POLL_IS_FENCED:
         refuse_fenced(request, found.epoch);
         return;
-    case POLL_BRINGS:
+    case POLL_HAS_WORK:
         take(input, operation, wait_ms);
         return;
     case POLL_WAITS:
@@ -194,7 +194,7 @@ static bool sees_task(struct request *request, const struct poll_operation *give
         return false;
     }
     can_take = view_namespace(view, request->ns, &ns) == STATUS_OK &&
-               look_poll(view, ns.id, given, &found) == STATUS_OK && found.can_take;
+               view_poll(view, ns.id, given, &found) == STATUS_OK && found.can_take;
     reads_view_end(request->thread->reads);
     return can_take;
 }
@@ -237,7 +237,7 @@ static bool find_wait(struct view *view, struct poll *poll, uint64_t *namespace_
     struct namespace_row ns;
 
     if (view_namespace(view, request->ns, &ns) != STATUS_OK ||
-        look_instance(view, ns.id, request->captures[0], request->captures[1], &instance) !=
+        view_instance(view, ns.id, request->captures[0], request->captures[1], &instance) !=
             STATUS_OK) {
         return false;
     }
@@ -264,7 +264,7 @@ static bool wait_again(struct poll *poll, struct view *view)
     return waits;
 }
 
-bool polls_take_back(struct request *request, struct response *response)
+bool polls_wait_if_empty(struct request *request, struct response *response)
 {
     struct api_thread *thread = request->thread;
     struct poll *poll = request->state;

@@ -21,7 +21,7 @@
 #include "base/core/check.h"
 #include "base/core/memory.h"
 #include "storage/state/change.h"
-#include "storage/tasks/look.h"
+#include "storage/tasks/task_view.h"
 
 /* If more change records than this are unread, skip them, and recheck all agents and polls. */
 #define MOST_CHANGES 2000u
@@ -61,8 +61,9 @@ struct polls {
     struct subscriber subscriber;
     uint64_t seen; /* The revision up to which changes were processed. */
     struct queue agents;
-    struct queue going; /* Polls that stopped waiting, and that send_going() handles next. */
-    bool has_deletion;  /* The changes just processed include a namespace deletion. */
+    struct queue
+        submitted;     /* Polls that stopped waiting, and that send_submitted() handles next. */
+    bool has_deletion; /* The changes just processed include a namespace deletion. */
 };
 
 static void on_change(struct subscriber *subscriber);
@@ -76,7 +77,7 @@ struct polls *polls_new(struct api_thread *thread)
     polls->thread = thread;
     polls->subscriber.on_change = on_change;
     queue_init(&polls->agents);
-    queue_init(&polls->going);
+    queue_init(&polls->submitted);
     return polls;
 }
 
@@ -155,26 +156,26 @@ static void stop_waiting(struct poll *poll)
     }
 }
 
-static void go_on(struct polls *polls, struct poll *poll)
+static void end_wait(struct polls *polls, struct poll *poll)
 {
     stop_waiting(poll);
-    queue_push(&polls->going, &poll->link);
+    queue_push(&polls->submitted, &poll->link);
 }
 
-/* Submit or finish the polls that go_on() has queued. go_on() cannot do this itself: an immediate
- * response lets the connection start its next request, which may be a poll and change the queues
- * while they are being iterated. */
-static void send_going(struct polls *polls)
+/* Submit or finish the polls that end_wait() has queued. end_wait() cannot do this itself: an
+ * immediate response lets the connection start its next request, which may be a poll and change the
+ * queues while they are being iterated. */
+static void send_submitted(struct polls *polls)
 {
     struct link *link;
 
-    while ((link = queue_pop(&polls->going)) != NULL) {
+    while ((link = queue_pop(&polls->submitted)) != NULL) {
         struct poll *poll = CONTAINER_OF(link, struct poll, link);
 
         if (poll->is_orphaned) {
             poll_answer_nothing(poll->request);
         } else {
-            poll_go(poll->request);
+            poll_submit(poll->request);
         }
     }
 }
@@ -197,7 +198,7 @@ static void on_gone(struct request *request)
 static void on_stop(struct request *request)
 {
     stop_waiting(request->state);
-    poll_go(request);
+    poll_submit(request);
 }
 
 /* A new poll of an instance replaces its earlier one, which gets an empty response. */
@@ -290,11 +291,11 @@ void polls_wait_again(struct poll *poll, const struct poll_operation *given, str
 
     begin_waiting(poll, given, view, namespace_id, true);
     /* A failed lookup is ignored, because the store has reported the damage. */
-    if (look_next_start(view, namespace_id, given->agent_id, &next_start_ms) == STATUS_OK) {
+    if (view_next_start(view, namespace_id, given->agent_id, &next_start_ms) == STATUS_OK) {
         await_next_start(poll->agent, view, next_start_ms);
     }
-    if (poll->has_gone) { /* Another instance got the task. */
-        poll->has_gone = false;
+    if (poll->is_submitted) { /* Another instance got the task. */
+        poll->is_submitted = false;
         turn = turn_of(poll->agent);
         poll_turn_note_others(&turn);
     }
@@ -322,7 +323,7 @@ static void tell_instance(struct polls *polls, const struct change *change)
         struct poll *poll = CONTAINER_OF(link, struct poll, link);
 
         if (slice_equals(poll->request->captures[1], id)) {
-            go_on(polls, poll);
+            end_wait(polls, poll);
             return;
         }
     }
@@ -356,7 +357,7 @@ static void tell_outdated(struct polls *polls, struct view *view, struct polled_
 
         link = queue_next(&agent->waiting, link);
         if (poll_is_outdated(poll->request, view, agent->namespace_id)) {
-            go_on(polls, poll);
+            end_wait(polls, poll);
         }
     }
 }
@@ -378,10 +379,10 @@ static void end_orphans(struct polls *polls, struct view *view)
         while (link != NULL) {
             struct poll *poll = CONTAINER_OF(link, struct poll, link);
 
-            /* Advance first: go_on() frees the agent with its last poll. */
+            /* Advance first: end_wait() frees the agent with its last poll. */
             link = queue_next(&agent->waiting, link);
             poll->is_orphaned = true;
-            go_on(polls, poll);
+            end_wait(polls, poll);
         }
     }
 }
@@ -466,7 +467,7 @@ static void serve_agent(struct polls *polls, struct view *view, struct polled_ag
     uint32_t n;
 
     agent->has_news = false;
-    if (look_ready(view, agent->namespace_id, id_of(agent), agent->resumed_ms,
+    if (view_ready(view, agent->namespace_id, id_of(agent), agent->resumed_ms,
                    (poll_turn_taken(&turn) + wanted) * (n_members > 0 ? n_members : 1),
                    &ready) != STATUS_OK) {
         return; /* The lookup failed, and the store has reported the damage. */
@@ -481,12 +482,12 @@ static void serve_agent(struct polls *polls, struct view *view, struct polled_ag
     while (link != NULL && n > 0) {
         struct poll *poll = CONTAINER_OF(link, struct poll, link);
 
-        /* Advance first: go_on() frees the agent with its last poll. */
+        /* Advance first: end_wait() frees the agent with its last poll. */
         link = queue_next(&agent->waiting, link);
         if (poll->take > 0) {
             n -= poll->take < n ? poll->take : n;
-            poll->has_gone = true;
-            go_on(polls, poll);
+            poll->is_submitted = true;
+            end_wait(polls, poll);
         }
     }
 }
@@ -530,7 +531,7 @@ static void on_change(struct subscriber *subscriber)
         }
     }
     reads_view_end(thread->reads);
-    send_going(polls);
+    send_submitted(polls);
     if (!queue_is_empty(&polls->agents) && !polls->subscriber.is_waiting) {
         subscription_wait(&thread->subscription, &polls->subscriber, polls->seen);
     }

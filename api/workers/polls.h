@@ -28,11 +28,11 @@ struct poll {
     uint64_t epoch;
     uint32_t take;
     /* Private. */
-    struct link link;           /* In agent->waiting, or in polls->going. */
+    struct link link;           /* In agent->waiting, or in polls->submitted. */
     struct polled_agent *agent; /* NULL unless the poll is waiting. */
     struct deadline deadline;
     struct poll_holdings *holdings; /* Watches the held tasks while the poll waits. */
-    bool has_gone;                  /* The poll was submitted to the log to take a ready task. */
+    bool is_submitted;              /* The poll was submitted to the log to take a ready task. */
     bool is_orphaned;               /* The poll's namespace was deleted or replaced. */
 };
 
@@ -51,11 +51,11 @@ void polls_wait_again(struct poll *poll, const struct poll_operation *given, str
 bool poll_is_outdated(struct request *request, struct view *view, uint64_t namespace_id);
 
 /* Submit the poll to the Raft log. */
-void poll_go(struct request *request);
+void poll_submit(struct request *request);
 void poll_answer_nothing(struct request *request);
 
 /* The on_written callback of a poll. Returns true, and consumes @response, if the poll got
  * nothing (for example, another instance took the task) and now waits again. */
-bool polls_take_back(struct request *request, struct response *response);
+bool polls_wait_if_empty(struct request *request, struct response *response);
 
 #endif

@@ -109,7 +109,7 @@ static void look_up(struct request *request, struct view *view)
     }
     status = view_feature_level(view, &feature_level);
     if (status == STATUS_OK) {
-        status = look_schedule(view, ns.id, request->captures[0], &row);
+        status = view_schedule(view, ns.id, request->captures[0], &row);
     }
     if (status != STATUS_OK) {
         page_fail(request, view, status);
@@ -160,7 +160,7 @@ static enum status walk(struct view *view, uint64_t namespace_id, struct page_qu
     if (status != STATUS_OK) {
         return status;
     }
-    return look_schedules(view, namespace_id, query->order, &query->position, add_row, &listing);
+    return view_schedules(view, namespace_id, query->order, &query->position, add_row, &listing);
 }
 
 static void run_list(struct request *request, struct view *view)

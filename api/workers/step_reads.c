@@ -81,7 +81,7 @@ static void answer_list(struct request *request, struct view *view, void *data)
         return;
     }
     page_begin(&list->page, &list->query);
-    status = look_task(view, ns.id, list->task_id, &task);
+    status = view_task(view, ns.id, list->task_id, &task);
     if (status == STATUS_OK) {
         status = step_list(view, &task, &list->filter, &list->query.position, add_row, list);
     }

@@ -121,14 +121,14 @@ static void look_up_task(struct request *request, struct view *view, struct slic
     if (!page_namespace(request, view, &ns)) {
         return;
     }
-    status = look_task(view, ns.id, id, &row);
+    status = view_task(view, ns.id, id, &row);
     if (status == STATUS_OK && wait_ms > 0 &&
         (row.status == TASK_QUEUED || row.status == TASK_RUNNING) &&
         wait_for_end(request, view, ns.id, id, wait_ms)) {
         return;
     }
     if (status == STATUS_OK) {
-        status = look_task_values(view, &row, &values);
+        status = view_task_values(view, &row, &values);
     }
     if (status == STATUS_OK) {
         const struct render_scene scene = {view, ns.id, page_now_ms(request, view)};
@@ -275,7 +275,7 @@ static bool add_row(void *data, const struct task_row *row)
     struct task_values values;
 
     if (list->with_values) {
-        list->status = look_task_values(list->scene.view, row, &values);
+        list->status = view_task_values(list->scene.view, row, &values);
         if (list->status != STATUS_OK) {
             return false;
         }
@@ -299,7 +299,7 @@ static void answer_list(struct request *request, struct view *view, void *data)
     }
     list->scene = (struct render_scene){view, ns.id, page_now_ms(request, view)};
     page_begin(&list->page, &list->query);
-    status = look_tasks(view, ns.id, &list->filter, &list->query.position, add_row, list);
+    status = view_tasks(view, ns.id, &list->filter, &list->query.position, add_row, list);
     status = status == STATUS_OK ? list->status : status;
     if (page_end(&list->page, &list->query, request, view, status)) {
         page_respond(&list->page, request, view);

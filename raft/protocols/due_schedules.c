@@ -5,7 +5,7 @@
 
 #include "base/core/limits.h"
 #include "base/os/cron.h"
-#include "storage/tasks/look.h"
+#include "storage/tasks/task_view.h"
 
 #define REPLAN_PAGE 1000U
 /* Outside UTC, a run that seems planned too late by up to this much is not replanned. The leader
@@ -61,7 +61,7 @@ enum status due_schedules_find(struct view *view, uint64_t now_ms, struct runs_o
 
     runs->n_runs = 0;
     memset(missing_zone, 0, MEMBER_TIME_ZONE_BYTES + 1);
-    return look_due_schedules(view, now_ms, take, &search);
+    return view_due_schedules(view, now_ms, take, &search);
 }
 
 /* True if the schedule's next run is planned too late; *@next_ms is then the correct time. False
@@ -108,5 +108,5 @@ enum status due_schedules_replan(struct view *view, uint64_t now_ms, struct buff
     struct search search = {.now_ms = now_ms, .runs = runs};
 
     runs->n_runs = 0;
-    return look_planned_schedules(view, position, take_late, &search);
+    return view_planned_schedules(view, position, take_late, &search);
 }

@@ -7,7 +7,7 @@
 #include "storage/tasks/agent.h"
 #include "storage/tasks/attempts.h"
 #include "storage/tasks/join.h"
-#include "storage/tasks/life.h"
+#include "storage/tasks/lifecycle.h"
 #include "storage/tasks/schedule.h"
 #include "storage/tasks/steps/children.h"
 #include "storage/tasks/steps/step.h"
@@ -91,7 +91,7 @@ static struct task_row make_task(const struct import_batch *batch, const struct 
         row.ended_at_ms = 0;
     } else {
         row.ended_at_ms = import_time(batch, row.ended_at_ms);
-        row.due_ms = row.ended_at_ms + life_retention_ms(&row);
+        row.due_ms = row.ended_at_ms + lifecycle_retention_ms(&row);
         row.was_ended = true;
     }
     return row;
@@ -184,10 +184,10 @@ static enum status write_texts(struct execution *execution, const struct import_
 
 static enum status save_queued(struct execution *execution, struct task_row *row)
 {
-    enum status status = life_block(execution, row);
+    enum status status = lifecycle_block(execution, row);
 
     if (status == STATUS_OK) {
-        status = life_resume(execution, row);
+        status = lifecycle_resume(execution, row);
     }
     return status == STATUS_OK ? task_save(execution, NULL, row) : status;
 }

@@ -1,7 +1,7 @@
 #include "storage/machine/ranking.h"
 
 #include "storage/schema/quota.h"
-#include "storage/tasks/look.h"
+#include "storage/tasks/task_view.h"
 #include "storage/tasks/waiting.h"
 
 static void offer(struct ranking *ranking, double score, struct slice ns, struct slice agent_id)
@@ -76,7 +76,7 @@ static enum status offer_agent_again(struct ranking *ranking, struct view *view,
     struct agent_counts counts;
     struct agent_row row;
     uint64_t wait_ms = 0;
-    enum status status = look_agent(view, ns->id, id, &row, &counts);
+    enum status status = view_agent(view, ns->id, id, &row, &counts);
 
     if (status != STATUS_OK) {
         return status;

@@ -20,7 +20,7 @@
 #include "storage/state/import_progress.h"
 #include "storage/state/item_record.h"
 #include "storage/state/view_walk.h"
-#include "storage/tasks/life.h"
+#include "storage/tasks/lifecycle.h"
 #include "storage/tasks/schedule.h"
 
 /* A maintenance step has a budget of records. Reading a schedule or an item counts as
@@ -182,7 +182,7 @@ static enum status take_task(struct walk *walk, struct slice id)
     }
     task_spend(walk->budget);
     walk->row->tasks++;
-    return life_erase(walk->execution, &task);
+    return lifecycle_erase(walk->execution, &task);
 }
 
 static enum status take_session(struct walk *walk, struct slice id)

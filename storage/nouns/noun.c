@@ -11,7 +11,7 @@
 #include "storage/tasks/agent.h"
 #include "storage/tasks/instance.h"
 #include "storage/tasks/join.h"
-#include "storage/tasks/life.h"
+#include "storage/tasks/lifecycle.h"
 #include "storage/tasks/schedule.h"
 #include "storage/tasks/steps/children.h"
 #include "storage/tasks/steps/step.h"
@@ -68,7 +68,7 @@ static const struct noun nouns[] = {
         .key = KEY_TASK,
         .due = DUE_TASK,
         .is_counted = true,
-        .expire = life_on_due,
+        .expire = lifecycle_on_due,
         .is_in_namespace = true,
         .abandon = task_abandon,
     },

@@ -1,4 +1,4 @@
-/* Paginated scans in key order, shared by the list functions of view.h and tasks/look.h. */
+/* Paginated scans in key order, shared by the list functions of view.h and tasks/task_view.h. */
 #ifndef HOLDFAST_STORAGE_VIEW_WALK_H
 #define HOLDFAST_STORAGE_VIEW_WALK_H
 

@@ -11,7 +11,7 @@
 #include "storage/schema/tasks/result.h"
 #include "storage/tasks/attempts.h"
 #include "storage/tasks/epoch.h"
-#include "storage/tasks/life.h"
+#include "storage/tasks/lifecycle.h"
 #include "storage/tasks/operations.h"
 
 bool action_find(struct execution *execution, const struct operation *operation,
@@ -78,8 +78,8 @@ static bool is_repeated(const struct execution *execution, const struct task_ope
            execution_current_epoch(execution, row->epoch) == given->epoch;
 }
 
-enum status life_complete(struct execution *execution, const struct task_operation *given,
-                          struct task_row *row, struct operation_result *result)
+enum status lifecycle_complete(struct execution *execution, const struct task_operation *given,
+                               struct task_row *row, struct operation_result *result)
 {
     struct task_row was = *row;
     enum status status;
@@ -87,11 +87,11 @@ enum status life_complete(struct execution *execution, const struct task_operati
     if (is_repeated(execution, given, row) || !is_current(execution, given, row, result)) {
         return STATUS_OK;
     }
-    status = life_note_return(execution, row);
+    status = lifecycle_note_return(execution, row);
     if (status == STATUS_OK) {
         status = task_write_text(execution->txn, row, TASK_RESULT, given->value);
     }
-    return status == STATUS_OK ? life_end(execution, TASK_SUCCEEDED, &was, row) : status;
+    return status == STATUS_OK ? lifecycle_end(execution, TASK_SUCCEEDED, &was, row) : status;
 }
 
 enum status execute_task_complete(struct execution *execution, const struct operation *operation,
@@ -103,7 +103,7 @@ enum status execute_task_complete(struct execution *execution, const struct oper
     if (!action_find(execution, operation, &row, result, &status)) {
         return status;
     }
-    status = life_complete(execution, &operation->task, &row, result);
+    status = lifecycle_complete(execution, &operation->task, &row, result);
     if (result->outcome != OUTCOME_FENCED) {
         action_answer(execution, &row, result);
     }
@@ -111,7 +111,7 @@ enum status execute_task_complete(struct execution *execution, const struct oper
 }
 
 static enum status give_back(struct execution *execution, const struct operation *operation,
-                             const struct life_return *how, struct operation_result *result)
+                             const struct lifecycle_return *how, struct operation_result *result)
 {
     const struct task_operation *given = &operation->task;
     struct task_row was;
@@ -123,7 +123,7 @@ static enum status give_back(struct execution *execution, const struct operation
         return status;
     }
     row = was;
-    status = life_note_return(execution, &row);
+    status = lifecycle_note_return(execution, &row);
     if (status != STATUS_OK) {
         return status;
     }
@@ -132,7 +132,7 @@ static enum status give_back(struct execution *execution, const struct operation
         row.error_type = given->error_type;
         row.error_message = given->error_message;
     }
-    status = life_return(execution, how, &was, &row);
+    status = lifecycle_return(execution, how, &was, &row);
     /* Update the metric of tasks that wait for an outage to end. Ended tasks do not count. */
     if (row.status == TASK_QUEUED && slice_equals_string(row.error_type, TASK_ERROR_OUTAGE)) {
         execution->outage_waits++;
@@ -144,7 +144,7 @@ static enum status give_back(struct execution *execution, const struct operation
 enum status execute_task_fail(struct execution *execution, const struct operation *operation,
                               struct operation_result *result)
 {
-    const struct life_return how = {
+    const struct lifecycle_return how = {
         .is_counted = true,
         .is_final = operation->task.is_final,
         .has_delay = operation->task.has_delay,
@@ -157,8 +157,8 @@ enum status execute_task_fail(struct execution *execution, const struct operatio
 enum status execute_task_release(struct execution *execution, const struct operation *operation,
                                  struct operation_result *result)
 {
-    const struct life_return how = {.has_delay = operation->task.has_delay,
-                                    .delay_ms = operation->task.delay_ms};
+    const struct lifecycle_return how = {.has_delay = operation->task.has_delay,
+                                         .delay_ms = operation->task.delay_ms};
 
     return give_back(execution, operation, &how, result);
 }
@@ -192,7 +192,7 @@ enum status execute_task_cancel(struct execution *execution, const struct operat
     if (!action_find(execution, operation, &row, result, &status)) {
         return status;
     }
-    status = life_cancel(execution, &row);
+    status = lifecycle_cancel(execution, &row);
     action_answer(execution, &row, result);
     return status;
 }
@@ -207,7 +207,7 @@ static enum status retry(struct execution *execution, struct task_row *row)
     if (execution->feature_level >= FEATURE_LEVEL_EFFECTS_ONCE && row->status == TASK_CANCELLED) {
         status = attempts_have_error(execution->txn, row, TASK_ERROR_EFFECTS_KEPT, &has_committed);
     }
-    return status == STATUS_OK && !has_committed ? life_retry(execution, row) : status;
+    return status == STATUS_OK && !has_committed ? lifecycle_retry(execution, row) : status;
 }
 
 enum status execute_task_retry(struct execution *execution, const struct operation *operation,
@@ -222,7 +222,7 @@ enum status execute_task_retry(struct execution *execution, const struct operati
     if (row.status == TASK_FAILED || row.status == TASK_CANCELLED) {
         status = retry(execution, &row);
     } else if (row.status == TASK_QUEUED && operation->task.is_now) {
-        status = life_make_due(execution, &row);
+        status = lifecycle_make_due(execution, &row);
     }
     action_answer(execution, &row, result);
     return status;

@@ -7,7 +7,7 @@
 #include "storage/state/quota_check.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/join.h"
-#include "storage/tasks/life.h"
+#include "storage/tasks/lifecycle.h"
 #include "storage/tasks/operations.h"
 
 static bool is_selected(const struct bulk_operation *given, const struct task_row *row)
@@ -28,7 +28,8 @@ static enum status act(struct execution *execution, enum bulk_action action, str
 
     if (action != BULK_PURGE) {
         ++*changed;
-        return action == BULK_RETRY ? life_retry(execution, row) : life_cancel(execution, row);
+        return action == BULK_RETRY ? lifecycle_retry(execution, row)
+                                    : lifecycle_cancel(execution, row);
     }
     status = join_is_needed(execution, row, &is_needed);
     if (status != STATUS_OK || is_needed) {

@@ -13,7 +13,7 @@
 #include "storage/schema/tasks/new_task.h"
 #include "storage/schema/tasks/result.h"
 #include "storage/tasks/agent.h"
-#include "storage/tasks/life.h"
+#include "storage/tasks/lifecycle.h"
 #include "storage/tasks/operations.h"
 #include "storage/tasks/run_id.h"
 #include "storage/tasks/steps/children.h"
@@ -139,7 +139,7 @@ static enum status interrupt(struct execution *execution, uint64_t agent, struct
     for (unsigned i = 0; i < n && status == STATUS_OK; i++) {
         /* @rows stay current: a cancellation may activate a waiting task, but @rows holds only
          * tasks that are already active. */
-        status = life_cancel(execution, &rows[i]);
+        status = lifecycle_cancel(execution, &rows[i]);
     }
     return status;
 }
@@ -164,12 +164,12 @@ static enum status take_description(struct execution *execution, const struct ne
     row->error_type = slice_of(NULL, 0);
     row->error_message = slice_of(NULL, 0);
     /* Must precede new_task_copy(), because it reads the old priority. */
-    life_set_priority(row, given->priority);
+    lifecycle_set_priority(row, given->priority);
     new_task_copy(given, TASK_IS_REPLACED, row);
     /* Change the epoch, so that the last holder cannot complete the task with a result for the
      * old payload. */
     if (row->holder.size > 0) {
-        life_end_epoch(execution, row);
+        lifecycle_end_epoch(execution, row);
     }
     status = task_write_text(execution->txn, row, TASK_PROGRESS, slice_of(NULL, 0));
     return status == STATUS_OK
@@ -220,7 +220,7 @@ static enum status replace(struct execution *execution, uint64_t agent, struct s
     }
     if (status == STATUS_OK && row.run_at_ms > execution->now_ms) {
         row.run_at_ms = first_time(execution, given);
-        status = life_wait(execution, &row);
+        status = lifecycle_wait(execution, &row);
     }
     return status == STATUS_OK ? task_save(execution, &was, &row) : status;
 }
@@ -372,7 +372,7 @@ static enum status make(struct creation *creation, const struct agent_row *agent
     new_task_copy(given, 0, &row);
     creation->n_created++;
     if (status == STATUS_OK && !creation->has_blockers) {
-        status = life_wait(execution, &row);
+        status = lifecycle_wait(execution, &row);
     }
     return status == STATUS_OK ? task_save(execution, NULL, &row) : status;
 }
@@ -398,7 +398,7 @@ static enum status create(struct creation *creation, const struct new_task *give
     enum status status = task_read(execution->txn, execution->ns.id, given->id, &known);
 
     *id = given->id;
-    if (status == STATUS_OK && life_is_only_followed(execution, &known)) {
+    if (status == STATUS_OK && lifecycle_is_only_followed(execution, &known)) {
         /* The old task is past its retention, so its id can be reused. */
         status = task_save(execution, &known, NULL);
         status = status == STATUS_OK ? STATUS_NOT_FOUND : status;
@@ -427,7 +427,7 @@ static enum status create(struct creation *creation, const struct new_task *give
                : status;
 }
 
-enum status life_create_scheduled(struct execution *execution, const struct new_task *given)
+enum status lifecycle_create_scheduled(struct execution *execution, const struct new_task *given)
 {
     /* The result is ignored: if the lane is busy or the id is taken, the task is not created. */
     struct operation_result refusal = {0};
@@ -458,7 +458,7 @@ static enum status begin(const struct creation *creation, struct slice id)
     created.row = was;
     created.is_duplicate = was.object_id < creation->first_object_id;
     if (creation->has_blockers && !created.is_duplicate) {
-        status = life_wait(execution, &created.row);
+        status = lifecycle_wait(execution, &created.row);
         if (status == STATUS_OK) {
             status = task_save(execution, &was, &created.row);
         }

@@ -6,7 +6,7 @@
 #include "storage/state/metadata.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/held.h"
-#include "storage/tasks/life.h"
+#include "storage/tasks/lifecycle.h"
 #include "storage/tasks/operations.h"
 #include "storage/tasks/owner.h"
 
@@ -101,7 +101,7 @@ static enum status save(struct execution *execution, uint64_t agent, const struc
 }
 
 /* Have maintenance requeue the tasks held by the instance that registered with @epoch. If @counts
- * is true, the interrupted attempts count toward max_attempts, unless life_is_frozen(). */
+ * is true, the interrupted attempts count toward max_attempts, unless lifecycle_is_frozen(). */
 static enum status free_held(struct execution *execution, uint64_t epoch, bool counts)
 {
     struct held_tasks held;
@@ -291,7 +291,7 @@ static enum status note_loss(struct execution *execution, struct task_row *row)
 
 static enum status free_one(struct execution *execution, struct slice id, bool counts)
 {
-    const struct life_return how = {.is_counted = counts, .can_be_continued = true};
+    const struct lifecycle_return how = {.is_counted = counts, .can_be_continued = true};
     struct task_row was;
     struct task_row row;
     enum status status = task_read(execution->txn, execution->ns.id, id, &was);
@@ -301,7 +301,7 @@ static enum status free_one(struct execution *execution, struct slice id, bool c
     }
     row = was;
     status = counts ? note_loss(execution, &row) : STATUS_OK;
-    return status == STATUS_OK ? life_return(execution, &how, &was, &row) : status;
+    return status == STATUS_OK ? lifecycle_return(execution, &how, &was, &row) : status;
 }
 
 enum status instance_purge_held(struct execution *execution, const struct purge *purge,
@@ -324,8 +324,8 @@ enum status instance_purge_held(struct execution *execution, const struct purge 
             status = STATUS_OK;
         } else if (status == STATUS_OK) {
             task_spend(budget);
-            status =
-                free_one(execution, id, purge_held_counts(purge) && !life_is_frozen(execution));
+            status = free_one(execution, id,
+                              purge_held_counts(purge) && !lifecycle_is_frozen(execution));
             status = status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
         }
     }

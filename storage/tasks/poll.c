@@ -5,7 +5,7 @@
  * 3. For each task that the poll reports as running, let the worker continue or have it stop.
  * 4. Redeliver assigned tasks that the poll omits: the response that delivered them was lost.
  * 5. Assign new tasks from the agent's queue, as many as the instance can take. At most one of
- *    the instance's tasks is a suspect (life.h); the others are postponed.
+ *    the instance's tasks is a suspect (lifecycle.h); the others are postponed.
  *
  * The result is a list of struct polled (storage/schema/tasks/result.h). */
 #include "base/core/check.h"
@@ -14,7 +14,7 @@
 #include "storage/tasks/agent.h"
 #include "storage/tasks/held.h"
 #include "storage/tasks/instance.h"
-#include "storage/tasks/life.h"
+#include "storage/tasks/lifecycle.h"
 #include "storage/tasks/operations.h"
 
 /* How long a suspect waits if the instance that could take it already holds one. */
@@ -69,7 +69,7 @@ static enum status complete_one(struct poll *poll, const struct task_operation *
 
     if (status == STATUS_OK) {
         result.outcome = OUTCOME_OK;
-        status = life_complete(execution, done, &row, &result);
+        status = lifecycle_complete(execution, done, &row, &result);
     }
     if (result.outcome != OUTCOME_OK) {
         polled_add(poll->list, &(struct polled){.kind = POLLED_GONE, .id = done->id});
@@ -127,7 +127,7 @@ static enum status keep_one(struct poll *poll, const struct held_task *held)
         polled_add(poll->list, &stop);
         return STATUS_OK;
     }
-    return life_hold(execution, poll->instance.id, poll->instance.epoch, &row);
+    return lifecycle_hold(execution, poll->instance.id, poll->instance.epoch, &row);
 }
 
 /* Redeliver the tasks that are assigned to the instance, but missing from the poll. */
@@ -192,7 +192,7 @@ static enum status must_wait(struct poll *poll, const struct task_row *row, bool
     enum status status;
 
     *must = false;
-    if (!life_is_suspect(execution, row)) {
+    if (!lifecycle_is_suspect(execution, row)) {
         return STATUS_OK;
     }
     *must = poll->has_suspect;
@@ -200,14 +200,15 @@ static enum status must_wait(struct poll *poll, const struct task_row *row, bool
     status = held_read_latest(execution, poll->instance.epoch, &held);
     while (status == STATUS_OK && !*must && held_next(&held.ids, &id)) {
         status = task_read(execution->txn, execution->ns.id, id, &other);
-        *must = status == STATUS_OK && life_is_suspect(execution, &other);
+        *must = status == STATUS_OK && lifecycle_is_suspect(execution, &other);
     }
     return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
 }
 
 static enum status start(struct poll *poll, struct task_row *row)
 {
-    enum status status = life_start(poll->execution, poll->instance.id, poll->instance.epoch, row);
+    enum status status =
+        lifecycle_start(poll->execution, poll->instance.id, poll->instance.epoch, row);
 
     if (status == STATUS_OK) {
         status = agent_count_start(poll->execution, &poll->agent);
@@ -246,7 +247,7 @@ static enum status take(struct poll *poll)
         place_number = row.place_number;
         status = must_wait(poll, &row, &is_postponed);
         if (status == STATUS_OK && is_postponed) {
-            status = life_postpone(execution, &row, SUSPECT_DELAY_MS);
+            status = lifecycle_postpone(execution, &row, SUSPECT_DELAY_MS);
             n_postponed++;
         } else if (status == STATUS_OK) {
             status = start(poll, &row);

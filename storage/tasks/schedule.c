@@ -5,7 +5,7 @@
 #include "storage/schema/old_levels.h"
 #include "storage/state/change.h"
 #include "storage/state/expiry.h"
-#include "storage/tasks/life.h"
+#include "storage/tasks/lifecycle.h"
 #include "storage/tasks/operations.h"
 #include "storage/tasks/run_id.h"
 
@@ -315,7 +315,7 @@ static enum status create_task(struct execution *execution, struct schedule_row 
     if (status == STATUS_OK) {
         run_id_append(&id, row.id, run_ms);
         task.id = buffer_slice(&id);
-        status = life_create_scheduled(execution, &task);
+        status = lifecycle_create_scheduled(execution, &task);
     }
     buffer_close(&id);
     buffer_close(&encoded);

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "storage/tasks/look.h"
+#include "storage/tasks/task_view.h"
 
 #define MINUTE_MS 60000u
 
@@ -40,7 +40,7 @@ static enum status walk(struct view *view, uint64_t namespace_id, const struct t
     maker->n_read = 0;
     maker->is_cut = false;
     do {
-        status = look_tasks(view, namespace_id, filter, &position, add, maker);
+        status = view_tasks(view, namespace_id, filter, &position, add, maker);
     } while (status == STATUS_OK && position.size > 0 && !maker->is_cut);
     buffer_close(&position);
     return status;
@@ -155,7 +155,7 @@ enum status summary_make(struct view *view, uint64_t namespace_id, struct slice 
     const struct task_filter failed = {
         .agent_id = agent_id, .has_status = true, .status = TASK_FAILED, .order = ORDER_DESC};
     struct maker maker = {.summary = summary, .now_ms = now_ms};
-    enum status status = look_agent(view, namespace_id, agent_id, &maker.agent, &maker.counts);
+    enum status status = view_agent(view, namespace_id, agent_id, &maker.agent, &maker.counts);
 
     memset(summary, 0, sizeof *summary);
     if (status == STATUS_OK) {

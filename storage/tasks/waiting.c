@@ -2,7 +2,7 @@
 
 #include "storage/state/view_walk.h"
 #include "storage/tasks/agent.h"
-#include "storage/tasks/life.h"
+#include "storage/tasks/lifecycle.h"
 #include "storage/tasks/task.h"
 
 /* --- Why a task is waiting, and since when --- */
@@ -10,7 +10,7 @@
 static uint64_t waits_since_ms(const struct task_row *task, uint64_t now_ms)
 {
     if (task->place == PLACE_READY) {
-        return life_ready_since_ms(task);
+        return lifecycle_ready_since_ms(task);
     }
     if (task->run_at_ms <= now_ms) {
         return task->run_at_ms > task->created_at_ms ? task->run_at_ms : task->created_at_ms;
@@ -163,8 +163,8 @@ static enum status find_oldest(struct view *view, uint64_t namespace_id, struct 
         if (status != STATUS_OK) {
             return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
         }
-        if (life_ready_since_ms(&row) < *since_ms) {
-            *since_ms = life_ready_since_ms(&row);
+        if (lifecycle_ready_since_ms(&row) < *since_ms) {
+            *since_ms = lifecycle_ready_since_ms(&row);
         }
         status = cursor_next(cursor, &found, &id);
     }

@@ -1,7 +1,7 @@
 /* The reports of other nodes: what is decoded has one encoding, and any report can be summed. */
 #include <stdlib.h>
 
-#include "api/activity/rate_steps.h"
+#include "api/activity/rate_intervals.h"
 #include "api/activity/request_record.h"
 #include "base/core/check.h"
 #include "base/core/memory.h"
@@ -21,20 +21,20 @@ static void check_records(struct slice bytes)
     buffer_close(&again);
 }
 
-static void check_steps(struct slice bytes)
+static void check_intervals(struct slice bytes)
 {
     struct rate_sum *sum = memory_new(sizeof *sum);
     struct buffer again = BUFFER_EMPTY;
-    struct rate_step step;
+    struct rate_interval interval;
     struct slice rest = bytes;
 
-    while (rate_step_next(&rest, &step)) {
-        rate_step_encode(&step, &again);
+    while (rate_interval_next(&rest, &interval)) {
+        rate_interval_encode(&interval, &again);
     }
     CHECK(slice_equals(buffer_slice(&again), slice_of(bytes.data, bytes.size - rest.size)));
-    rate_sum_init(sum, bytes, RATE_STEPS);
+    rate_sum_init(sum, bytes, RATE_INTERVALS);
     CHECK(!rate_sum_add(sum, bytes) || rest.size == 0);
-    CHECK(sum->first <= sum->n_steps);
+    CHECK(sum->first <= sum->n_intervals);
     buffer_close(&again);
     free(sum);
 }
@@ -42,6 +42,6 @@ static void check_steps(struct slice bytes)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     check_records(slice_of(data, size));
-    check_steps(slice_of(data, size));
+    check_intervals(slice_of(data, size));
     return 0;
 }

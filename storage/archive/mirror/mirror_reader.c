@@ -39,7 +39,7 @@ enum status mirror_reader_put_task(struct mirror_reader *reader, const struct mi
                                    const struct task_row *row)
 {
     struct task_values values;
-    enum status status = look_task_values(reader->view, row, &values);
+    enum status status = view_task_values(reader->view, row, &values);
 
     if (status == STATUS_OK) {
         reader->sink->put_task(reader->sink->data, ns, row, &values);

@@ -187,7 +187,7 @@ static enum status read_agent(struct mirror_reader *reader, const struct mirror_
 {
     struct agent_counts counts;
     struct agent_row row;
-    enum status status = look_agent(reader->view, ns->id, id, &row, &counts);
+    enum status status = view_agent(reader->view, ns->id, id, &row, &counts);
 
     if (status == STATUS_OK) {
         mirror_reader_put_agent(reader, ns, &row);
@@ -202,7 +202,7 @@ static enum status read_task(struct mirror_reader *reader, const struct mirror_n
                              struct slice id)
 {
     struct task_row row;
-    enum status status = look_task(reader->view, ns->id, id, &row);
+    enum status status = view_task(reader->view, ns->id, id, &row);
 
     if (status == STATUS_OK) {
         return mirror_reader_put_task(reader, ns, &row);

@@ -6,7 +6,7 @@
 #ifndef HOLDFAST_STORAGE_ARCHIVE_MIRROR_SINK_H
 #define HOLDFAST_STORAGE_ARCHIVE_MIRROR_SINK_H
 
-#include "storage/tasks/look.h"
+#include "storage/tasks/task_view.h"
 
 /* The namespace that a row is in. */
 struct mirror_namespace {

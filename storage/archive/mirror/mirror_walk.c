@@ -212,7 +212,7 @@ static enum status read_items(struct mirror_walk *walk)
 static enum status read_agents(struct mirror_walk *walk)
 {
     enum status status =
-        look_agents(walk->reader->view, walk->ns.id, ORDER_ASC, &walk->position, on_agent, walk);
+        view_agents(walk->reader->view, walk->ns.id, ORDER_ASC, &walk->position, on_agent, walk);
 
     walk->is_at_end = walk->position.size == 0;
     return status;
@@ -224,7 +224,7 @@ static enum status read_tasks(struct mirror_walk *walk)
     enum status status;
 
     walk->status = STATUS_OK;
-    status = look_tasks(walk->reader->view, walk->ns.id, &filter, &walk->position, on_task, walk);
+    status = view_tasks(walk->reader->view, walk->ns.id, &filter, &walk->position, on_task, walk);
     walk->is_at_end = walk->position.size == 0;
     return status == STATUS_OK ? walk->status : status;
 }

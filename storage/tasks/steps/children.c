@@ -2,7 +2,7 @@
 
 #include "storage/state/expiry.h"
 #include "storage/tasks/join.h"
-#include "storage/tasks/life.h"
+#include "storage/tasks/lifecycle.h"
 
 enum status children_read_parent(struct execution *execution, const struct task_row *child,
                                  struct task_row *parent)
@@ -54,7 +54,7 @@ enum status children_note_end(struct execution *execution, const struct task_row
     parent.children--;
     if (parent.children == 0 && parent.waits_for_children) {
         parent.run_at_ms = execution->now_ms;
-        status = life_wait(execution, &parent);
+        status = lifecycle_wait(execution, &parent);
     }
     return status == STATUS_OK ? task_save(execution, &was, &parent) : status;
 }
@@ -101,8 +101,9 @@ static enum status cancel_first(struct execution *execution, struct slice id)
     if (status == STATUS_OK && task_is_unfinished(&parent)) {
         return STATUS_END;
     }
-    return status == STATUS_OK || status == STATUS_NOT_FOUND ? life_cancel_child(execution, &child)
-                                                             : status;
+    return status == STATUS_OK || status == STATUS_NOT_FOUND
+               ? lifecycle_cancel_child(execution, &child)
+               : status;
 }
 
 static enum status remove_first(struct execution *execution, struct slice id)

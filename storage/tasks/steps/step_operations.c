@@ -1,7 +1,7 @@
 /* The operations that store a step, suspend a task, and send a signal. Each does all its checks
  * before it writes: a transaction may continue after a rejected signal, without a rollback. */
 #include "storage/tasks/action.h"
-#include "storage/tasks/life.h"
+#include "storage/tasks/lifecycle.h"
 #include "storage/tasks/operations.h"
 #include "storage/tasks/steps/step.h"
 
@@ -82,8 +82,8 @@ static enum status release_for(struct execution *execution, const struct step_ro
                                bool waits_for_children, const struct task_row *was,
                                struct task_row *task)
 {
-    struct life_return how = {.has_delay = true};
-    enum status status = life_note_return(execution, task);
+    struct lifecycle_return how = {.has_delay = true};
+    enum status status = lifecycle_note_return(execution, task);
 
     if (status == STATUS_OK && step_is_overdue(wait, execution->now_ms)) {
         status = step_time_out(execution, task, wait->name);
@@ -92,7 +92,7 @@ static enum status release_for(struct execution *execution, const struct step_ro
         task->suspended_on = wait->name;
         how.delay_ms = wait->until_ms - execution->now_ms;
     }
-    return status == STATUS_OK ? life_return(execution, &how, was, task) : status;
+    return status == STATUS_OK ? lifecycle_return(execution, &how, was, task) : status;
 }
 
 enum status execute_task_suspend(struct execution *execution, const struct operation *operation,
@@ -173,7 +173,7 @@ enum status execute_task_signal(struct execution *execution, const struct operat
     }
     if (slice_equals(task.suspended_on, wait.name)) {
         task.run_at_ms = execution->now_ms;
-        status = life_wait(execution, &task);
+        status = lifecycle_wait(execution, &task);
     }
     answer_created(execution, wait, result);
     return status == STATUS_OK ? task_save(execution, &was, &task) : status;

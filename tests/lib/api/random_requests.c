@@ -8,8 +8,8 @@
 #include "storage/nouns/erasure.h"
 #include "storage/state/import_progress.h"
 #include "storage/tasks/held.h"
-#include "storage/tasks/look.h"
 #include "storage/tasks/task.h"
+#include "storage/tasks/task_view.h"
 
 #define N_OF(array) (sizeof(array) / sizeof *(array))
 
@@ -264,7 +264,7 @@ static uint64_t namespace_id(struct random_requests *r)
 
 static bool find_task(struct random_requests *r, struct slice id, struct task_row *row)
 {
-    return was_found(look_task(r->view, namespace_id(r), id, row));
+    return was_found(view_task(r->view, namespace_id(r), id, row));
 }
 
 static uint64_t task_epoch(struct random_requests *r, struct slice id)
@@ -280,7 +280,7 @@ static uint64_t instance_epoch(struct random_requests *r)
                                   .instance_id = slice_of_string(r->instance)};
     struct poll_view found;
 
-    CHECK(look_poll(r->view, namespace_id(r), &poll, &found) == STATUS_OK);
+    CHECK(view_poll(r->view, namespace_id(r), &poll, &found) == STATUS_OK);
     return found.epoch;
 }
 

@@ -13,7 +13,7 @@
 #include <libpq-fe.h>
 
 #include "base/core/limits.h"
-#include "storage/tasks/look.h"
+#include "storage/tasks/task_view.h"
 #include "tests/lib/cluster/http_client.h"
 
 json_t *mirror_rows_new(void);

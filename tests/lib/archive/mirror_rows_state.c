@@ -220,7 +220,7 @@ static bool take_task(void *data, const struct task_row *row)
     struct task_values values;
     char key[MAX_KEY];
 
-    assert_int_equal(look_task_values(taking->view, row, &values), STATUS_OK);
+    assert_int_equal(view_task_values(taking->view, row, &values), STATUS_OK);
     (void)snprintf(key, sizeof key, "%s %.*s", taking->namespace_name, (int)row->id.size,
                    (const char *)row->id.data);
     mirror_rows_put(taking->rows, "tasks", key, mirror_row_of_task(row, &values));
@@ -233,13 +233,13 @@ static void take_agents_and_tasks(struct taking *taking)
     struct buffer position = BUFFER_EMPTY;
 
     do {
-        assert_int_equal(look_agents(taking->view, taking->namespace_id, ORDER_ASC, &position,
+        assert_int_equal(view_agents(taking->view, taking->namespace_id, ORDER_ASC, &position,
                                      take_agent, taking),
                          STATUS_OK);
     } while (position.size > 0);
     do {
         assert_int_equal(
-            look_tasks(taking->view, taking->namespace_id, &filter, &position, take_task, taking),
+            view_tasks(taking->view, taking->namespace_id, &filter, &position, take_task, taking),
             STATUS_OK);
     } while (position.size > 0);
     buffer_close(&position);

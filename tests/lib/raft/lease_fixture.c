@@ -11,7 +11,7 @@
 #include "raft/protocols/timekeeper.h"
 #include "storage/schema/entry.h"
 #include "storage/schema/tasks/result.h"
-#include "storage/tasks/look.h"
+#include "storage/tasks/task_view.h"
 
 #define AGENT   "a"
 #define TERM    1u /* That of the state's entries. */
@@ -199,7 +199,7 @@ struct task_row lease_task(struct lease_fixture *f, const char *id)
     uint64_t namespace_id = state_default_id(f->state);
     struct task_row row;
 
-    assert_int_equal(look_task(state_view(f->state), namespace_id, slice_of_string(id), &row),
+    assert_int_equal(view_task(state_view(f->state), namespace_id, slice_of_string(id), &row),
                      STATUS_OK);
     state_view_end(f->state);
     return row;

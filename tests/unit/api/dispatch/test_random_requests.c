@@ -19,7 +19,7 @@
 #include "base/os/log.h"
 #include "raft/protocols/due_schedules.h"
 #include "storage/schema/keys.h"
-#include "storage/tasks/look.h"
+#include "storage/tasks/task_view.h"
 #include "tests/lib/api/api_fixture.h"
 #include "tests/lib/api/random_requests.h"
 #include "tests/lib/base/patience.h"
@@ -146,7 +146,7 @@ static void end_lease(struct run *run)
         .kind = OPERATION_LEASES_END, .leases = {.n_epochs = 1, .epochs = &run->lease, .term = 1}};
 
     run->n_leases = 1;
-    assert_int_equal(look_leases(state_view(run->state), on_lease, run), STATUS_OK);
+    assert_int_equal(view_leases(state_view(run->state), on_lease, run), STATUS_OK);
     state_view_end(run->state);
     if (run->lease != 0) {
         trace(run, "end lease", run->lease);

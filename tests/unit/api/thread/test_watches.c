@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "storage/state/change.h"
-#include "storage/tasks/look.h"
+#include "storage/tasks/task_view.h"
 #include "tests/lib/api/api_fixture.h"
 
 #define ACCEPT "Accept: text/event-stream\r\n"
@@ -24,9 +24,9 @@ static uint64_t missing_revision; /* The change log does not have it; 0: none. *
 
 enum status __real_change_read(struct txn *txn, uint64_t revision, struct change_set *set);
 enum status __wrap_change_read(struct txn *txn, uint64_t revision, struct change_set *set);
-enum status __real_look_task(struct view *view, uint64_t namespace_id, struct slice id,
+enum status __real_view_task(struct view *view, uint64_t namespace_id, struct slice id,
                              struct task_row *row);
-enum status __wrap_look_task(struct view *view, uint64_t namespace_id, struct slice id,
+enum status __wrap_view_task(struct view *view, uint64_t namespace_id, struct slice id,
                              struct task_row *row);
 
 enum status __wrap_change_read(struct txn *txn, uint64_t revision, struct change_set *set)
@@ -35,11 +35,11 @@ enum status __wrap_change_read(struct txn *txn, uint64_t revision, struct change
     return revision == missing_revision ? STATUS_NOT_FOUND : __real_change_read(txn, revision, set);
 }
 
-enum status __wrap_look_task(struct view *view, uint64_t namespace_id, struct slice id,
+enum status __wrap_view_task(struct view *view, uint64_t namespace_id, struct slice id,
                              struct task_row *row)
 {
     n_reads++;
-    return __real_look_task(view, namespace_id, id, row);
+    return __real_view_task(view, namespace_id, id, row);
 }
 
 static int setup(void **state)

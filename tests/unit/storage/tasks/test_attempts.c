@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "storage/schema/old_levels.h"
-#include "storage/tasks/look.h"
+#include "storage/tasks/task_view.h"
 #include "tests/lib/storage/task_fixture.h"
 
 #define HOUR_MS 3600000ull
@@ -112,10 +112,10 @@ static void counts_that_grew_at_level_2_are_corrected(void **state)
 
     end_three_and_keep_one(f, 2);
     assert_int_equal(
-        look_agent(&f->view, FIXTURE_NAMESPACE_ID, slice_of_string(TASK_AGENT), &row, &counts),
+        view_agent(&f->view, FIXTURE_NAMESPACE_ID, slice_of_string(TASK_AGENT), &row, &counts),
         STATUS_OK);
     expect_ended(counts, 1, 1, 1);
-    assert_int_equal(look_exact_counts(&f->view, FIXTURE_NAMESPACE_ID, &row, &counts), STATUS_OK);
+    assert_int_equal(view_exact_counts(&f->view, FIXTURE_NAMESPACE_ID, &row, &counts), STATUS_OK);
     expect_ended(counts, 0, 1, 0);
 
     f->execution.feature_level = FEATURE_LEVEL_AGENT_COUNTS;

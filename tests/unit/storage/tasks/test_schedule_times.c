@@ -13,7 +13,7 @@
 
 #include "base/os/zone.h"
 #include "raft/protocols/timekeeper.h"
-#include "storage/tasks/look.h"
+#include "storage/tasks/task_view.h"
 #include "tests/lib/storage/state.h"
 
 #define MINUTE_MS 60000ull
@@ -178,7 +178,7 @@ static struct buffer times_of(struct nodes *nodes)
     struct view *view = state_view(f);
 
     do {
-        assert_int_equal(look_tasks(view, ns, &filter, &position, add_time, &times), STATUS_OK);
+        assert_int_equal(view_tasks(view, ns, &filter, &position, add_time, &times), STATUS_OK);
     } while (position.size > 0);
     state_view_end(f);
     buffer_append_byte(&times, '\0');

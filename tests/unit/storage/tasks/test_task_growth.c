@@ -13,7 +13,7 @@
 
 #include "storage/kv/memtable.h"
 #include "storage/schema/tasks/result.h"
-#include "storage/tasks/look.h"
+#include "storage/tasks/task_view.h"
 #include "tests/lib/base/patience.h"
 #include "tests/lib/storage/state.h"
 
@@ -241,7 +241,7 @@ static struct cost measure_polls(struct state_fixture *f, uint64_t epoch, unsign
         struct view *view = state_view(f);
 
         cost = (struct cost){0};
-        assert_int_equal(look_poll(view, ns, &question, &found), STATUS_OK);
+        assert_int_equal(view_poll(view, ns, &question, &found), STATUS_OK);
         assert_true(found.can_take);
         state_view_end(f);
         poll(f, epoch, 1, &taken);

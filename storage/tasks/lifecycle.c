@@ -1,4 +1,4 @@
-#include "storage/tasks/life.h"
+#include "storage/tasks/lifecycle.h"
 
 #include "base/core/check.h"
 #include "base/core/mutation.h"
@@ -50,15 +50,15 @@ static void make_ready(struct execution *execution, struct task_row *row)
     row->place_number = execution->now_ms > ahead ? execution->now_ms - ahead : 0;
 }
 
-uint64_t life_ready_since_ms(const struct task_row *row)
+uint64_t lifecycle_ready_since_ms(const struct task_row *row)
 {
     return row->place_number + row->priority * PRIORITY_MS;
 }
 
-void life_set_priority(struct task_row *row, uint64_t priority)
+void lifecycle_set_priority(struct task_row *row, uint64_t priority)
 {
     if (row->place == PLACE_READY) {
-        uint64_t since_ms = life_ready_since_ms(row);
+        uint64_t since_ms = lifecycle_ready_since_ms(row);
         uint64_t ahead = priority * PRIORITY_MS;
 
         row->place_number = since_ms > ahead ? since_ms - ahead : 0;
@@ -122,7 +122,7 @@ static bool keeps_place(const struct execution *execution, const struct task_row
            row->run_at_ms <= execution->now_ms && row->blocked_by == 0;
 }
 
-enum status life_wait(struct execution *execution, struct task_row *row)
+enum status lifecycle_wait(struct execution *execution, struct task_row *row)
 {
     CHECK(row->status == TASK_QUEUED);
     if (row->run_at_ms <= execution->now_ms) {
@@ -148,7 +148,7 @@ enum status life_wait(struct execution *execution, struct task_row *row)
     return enter_lane(execution, row);
 }
 
-enum status life_resume(struct execution *execution, struct task_row *row)
+enum status lifecycle_resume(struct execution *execution, struct task_row *row)
 {
     uint64_t ahead = row->priority * PRIORITY_MS;
     enum status status = STATUS_OK;
@@ -158,7 +158,7 @@ enum status life_resume(struct execution *execution, struct task_row *row)
         row->place = PLACE_NONE;
     }
     if (status == STATUS_OK) {
-        status = life_wait(execution, row);
+        status = lifecycle_wait(execution, row);
     }
     if (row->place == PLACE_READY) {
         row->place_number = row->run_at_ms > ahead ? row->run_at_ms - ahead : 0;
@@ -206,14 +206,14 @@ static enum status advance_lane(struct execution *execution, uint64_t agent, str
 
 /* --- Running --- */
 
-void life_end_epoch(const struct execution *execution, struct task_row *row)
+void lifecycle_end_epoch(const struct execution *execution, struct task_row *row)
 {
     row->epoch = execution->revision;
     row->holder = slice_of(NULL, 0);
     row->holder_epoch = 0;
 }
 
-enum status life_note_return(struct execution *execution, struct task_row *row)
+enum status lifecycle_note_return(struct execution *execution, struct task_row *row)
 {
     if (execution->feature_level >= FEATURE_LEVEL_ATTEMPT_ERRORS && row->status == TASK_QUEUED &&
         row->holder.size > 0 && slice_equals_string(row->error_type, TASK_ERROR_WORKER_LOST)) {
@@ -240,8 +240,8 @@ static void set_running(struct execution *execution, struct slice id, uint64_t e
     }
 }
 
-enum status life_start(struct execution *execution, struct slice id, uint64_t epoch,
-                       struct task_row *row)
+enum status lifecycle_start(struct execution *execution, struct slice id, uint64_t epoch,
+                            struct task_row *row)
 {
     struct task_row was = *row;
 
@@ -255,8 +255,8 @@ enum status life_start(struct execution *execution, struct slice id, uint64_t ep
     return task_save(execution, &was, row);
 }
 
-enum status life_hold(struct execution *execution, struct slice id, uint64_t epoch,
-                      struct task_row *row)
+enum status lifecycle_hold(struct execution *execution, struct slice id, uint64_t epoch,
+                           struct task_row *row)
 {
     struct task_row was = *row;
     enum status status;
@@ -264,7 +264,7 @@ enum status life_hold(struct execution *execution, struct slice id, uint64_t epo
     if (row->status == TASK_RUNNING && row->holder_epoch == epoch) {
         return STATUS_OK;
     }
-    status = life_note_return(execution, row);
+    status = lifecycle_note_return(execution, row);
     set_running(execution, id, epoch, row);
     return status == STATUS_OK ? task_save(execution, &was, row) : status;
 }
@@ -284,7 +284,7 @@ static enum status unblock(struct execution *execution, const struct task_row *e
     row = was;
     row.blocked_by--;
     if (row.blocked_by == 0 && row.status == TASK_QUEUED) {
-        status = life_wait(execution, &row);
+        status = lifecycle_wait(execution, &row);
         if (status != STATUS_OK) {
             return status;
         }
@@ -292,7 +292,7 @@ static enum status unblock(struct execution *execution, const struct task_row *e
     return task_save(execution, &was, &row);
 }
 
-uint64_t life_retention_ms(const struct task_row *row)
+uint64_t lifecycle_retention_ms(const struct task_row *row)
 {
     return row->status == TASK_FAILED && row->retention_ms < FAILED_RETENTION_MS
                ? FAILED_RETENTION_MS
@@ -308,19 +308,19 @@ static uint64_t kept_ms(const struct execution *execution, const struct task_row
     bool is_followed =
         execution->feature_level >= FEATURE_LEVEL_LAST_FRAME && row->session_id.size > 0;
 
-    return is_followed && life_retention_ms(row) < FOLLOWED_MS ? FOLLOWED_MS
-                                                               : life_retention_ms(row);
+    return is_followed && lifecycle_retention_ms(row) < FOLLOWED_MS ? FOLLOWED_MS
+                                                                    : lifecycle_retention_ms(row);
 }
 
-bool life_is_only_followed(const struct execution *execution, const struct task_row *row)
+bool lifecycle_is_only_followed(const struct execution *execution, const struct task_row *row)
 {
     return !task_is_unfinished(row) && row->blocks.size + row->parent.size == 0 &&
-           kept_ms(execution, row) > life_retention_ms(row) &&
-           row->ended_at_ms + life_retention_ms(row) <= execution->now_ms;
+           kept_ms(execution, row) > lifecycle_retention_ms(row) &&
+           row->ended_at_ms + lifecycle_retention_ms(row) <= execution->now_ms;
 }
 
-enum status life_end(struct execution *execution, enum task_status end, const struct task_row *was,
-                     struct task_row *row)
+enum status lifecycle_end(struct execution *execution, enum task_status end,
+                          const struct task_row *was, struct task_row *row)
 {
     enum status status;
 
@@ -377,14 +377,14 @@ static uint64_t backoff(const struct execution *execution, const struct task_row
     return earlier(ms, longest_ms);
 }
 
-bool life_is_frozen(const struct execution *execution)
+bool lifecycle_is_frozen(const struct execution *execution)
 {
     return execution->ns.mode == NAMESPACE_READ_ONLY &&
            execution->feature_level >= FEATURE_LEVEL_READ_ONLY_REPAIR;
 }
 
 /* Add the attempt to the history if it counts toward max_attempts or ends in a cancellation. */
-static enum status keep_attempt(struct execution *execution, const struct life_return *how,
+static enum status keep_attempt(struct execution *execution, const struct lifecycle_return *how,
                                 struct task_row *row)
 {
     if (how->is_counted) {
@@ -396,14 +396,14 @@ static enum status keep_attempt(struct execution *execution, const struct life_r
                : STATUS_OK;
 }
 
-bool life_is_suspect(const struct execution *execution, const struct task_row *row)
+bool lifecycle_is_suspect(const struct execution *execution, const struct task_row *row)
 {
     return execution->feature_level >= FEATURE_LEVEL_SUSPECTS &&
            row->attempt >= row->max_attempts + (row->status == TASK_RUNNING ? 1 : 0);
 }
 
 /* A task with a single attempt must not run twice, and no row may exceed LIMIT_TASK_ATTEMPTS. */
-static bool has_attempt_left(const struct execution *execution, const struct life_return *how,
+static bool has_attempt_left(const struct execution *execution, const struct lifecycle_return *how,
                              const struct task_row *row)
 {
     bool gets_another = execution->feature_level >= FEATURE_LEVEL_SUSPECTS &&
@@ -413,8 +413,8 @@ static bool has_attempt_left(const struct execution *execution, const struct lif
     return row->attempt < row->max_attempts + (gets_another ? 1 : 0);
 }
 
-enum status life_return(struct execution *execution, const struct life_return *how,
-                        const struct task_row *was, struct task_row *row)
+enum status lifecycle_return(struct execution *execution, const struct lifecycle_return *how,
+                             const struct task_row *was, struct task_row *row)
 {
     uint64_t delay_ms = how->has_delay    ? how->delay_ms
                         : how->is_counted ? backoff(execution, row)
@@ -425,31 +425,31 @@ enum status life_return(struct execution *execution, const struct life_return *h
         return status;
     }
     if (row->cancelled_at_ms != 0) {
-        return life_end(execution, TASK_CANCELLED, was, row);
+        return lifecycle_end(execution, TASK_CANCELLED, was, row);
     }
     if (how->is_final || (how->is_counted && !has_attempt_left(execution, how, row))) {
-        return life_end(execution, TASK_FAILED, was, row);
+        return lifecycle_end(execution, TASK_FAILED, was, row);
     }
     if (!how->is_counted && row->attempt > 0) {
         row->attempt--;
     }
     if (!how->can_be_continued) {
-        life_end_epoch(execution, row);
+        lifecycle_end_epoch(execution, row);
     }
     row->status = TASK_QUEUED;
     row->run_at_ms = execution->now_ms + delay_ms;
-    status = life_wait(execution, row);
+    status = lifecycle_wait(execution, row);
     return status == STATUS_OK ? task_save(execution, was, row) : status;
 }
 
-enum status life_postpone(struct execution *execution, struct task_row *row, uint64_t delay_ms)
+enum status lifecycle_postpone(struct execution *execution, struct task_row *row, uint64_t delay_ms)
 {
     struct task_row was = *row;
     enum status status;
 
     CHECK(row->place == PLACE_READY);
     row->run_at_ms = execution->now_ms + delay_ms;
-    status = life_wait(execution, row);
+    status = lifecycle_wait(execution, row);
     return status == STATUS_OK ? task_save(execution, &was, row) : status;
 }
 
@@ -457,7 +457,7 @@ static enum status cancel(struct execution *execution, const struct task_row *wa
                           struct task_row *row)
 {
     if (row->status == TASK_QUEUED) {
-        return life_end(execution, TASK_CANCELLED, was, row);
+        return lifecycle_end(execution, TASK_CANCELLED, was, row);
     }
     if (row->status != TASK_RUNNING || row->cancelled_at_ms != 0) {
         return STATUS_OK;
@@ -470,14 +470,14 @@ static enum status cancel(struct execution *execution, const struct task_row *wa
     return task_save(execution, was, row);
 }
 
-enum status life_cancel(struct execution *execution, struct task_row *row)
+enum status lifecycle_cancel(struct execution *execution, struct task_row *row)
 {
     struct task_row was = *row;
 
     return cancel(execution, &was, row);
 }
 
-enum status life_cancel_child(struct execution *execution, struct task_row *row)
+enum status lifecycle_cancel_child(struct execution *execution, struct task_row *row)
 {
     struct task_row was = *row;
 
@@ -499,7 +499,7 @@ static void note_holder(struct execution *execution, const struct task_row *row)
     buffer_close(&name);
 }
 
-enum status life_erase(struct execution *execution, struct task_row *row)
+enum status lifecycle_erase(struct execution *execution, struct task_row *row)
 {
     struct task_row was = *row;
     enum status status = STATUS_OK;
@@ -508,7 +508,7 @@ enum status life_erase(struct execution *execution, struct task_row *row)
         note_holder(execution, row);
     }
     if (task_is_unfinished(row)) {
-        status = life_end(execution, TASK_CANCELLED, &was, row);
+        status = lifecycle_end(execution, TASK_CANCELLED, &was, row);
     }
     was = *row;
     return status == STATUS_OK ? task_save(execution, &was, NULL) : status;
@@ -523,9 +523,9 @@ static enum status hold_back(struct execution *execution, const struct task_row 
 
     row->is_active = false;
     if (row->holder.size > 0) { /* A lost worker must not resume the task without a lane slot. */
-        life_end_epoch(execution, row);
+        lifecycle_end_epoch(execution, row);
     }
-    status = life_wait(execution, row);
+    status = lifecycle_wait(execution, row);
     if (status == STATUS_OK) {
         status = task_save(execution, was, row);
     }
@@ -534,7 +534,7 @@ static enum status hold_back(struct execution *execution, const struct task_row 
                : status;
 }
 
-enum status life_block(struct execution *execution, struct task_row *part)
+enum status lifecycle_block(struct execution *execution, struct task_row *part)
 {
     struct task_row was;
     struct task_row row;
@@ -550,7 +550,7 @@ enum status life_block(struct execution *execution, struct task_row *part)
                                      : task_save(execution, &was, &row);
 }
 
-enum status life_retry(struct execution *execution, struct task_row *row)
+enum status lifecycle_retry(struct execution *execution, struct task_row *row)
 {
     struct task_row was = *row;
     enum status status;
@@ -558,24 +558,24 @@ enum status life_retry(struct execution *execution, struct task_row *row)
     CHECK(row->status == TASK_FAILED || row->status == TASK_CANCELLED);
     row->status = TASK_QUEUED;
     row->attempt = 0;
-    life_end_epoch(execution, row);
+    lifecycle_end_epoch(execution, row);
     row->ended_at_ms = 0;
     row->run_at_ms = execution->now_ms;
     if (has_lost_parent(row)) {
         set_parent_ended(row, false);
     }
-    status = execution->feature_level >= FEATURE_LEVEL_KEPT_PARTS ? life_block(execution, row)
+    status = execution->feature_level >= FEATURE_LEVEL_KEPT_PARTS ? lifecycle_block(execution, row)
                                                                   : STATUS_OK;
     if (status == STATUS_OK) {
         status = children_note_retry(execution, row);
     }
     if (status == STATUS_OK) {
-        status = life_wait(execution, row);
+        status = lifecycle_wait(execution, row);
     }
     return status == STATUS_OK ? task_save(execution, &was, row) : status;
 }
 
-enum status life_make_due(struct execution *execution, struct task_row *row)
+enum status lifecycle_make_due(struct execution *execution, struct task_row *row)
 {
     struct task_row was = *row;
     enum status status;
@@ -585,7 +585,7 @@ enum status life_make_due(struct execution *execution, struct task_row *row)
         return STATUS_OK;
     }
     row->run_at_ms = execution->now_ms;
-    status = life_wait(execution, row);
+    status = lifecycle_wait(execution, row);
     return status == STATUS_OK ? task_save(execution, &was, row) : status;
 }
 
@@ -593,8 +593,8 @@ enum status life_make_due(struct execution *execution, struct task_row *row)
 
 static enum status on_due(struct execution *execution, struct task_row *row)
 {
-    const struct life_return timed_out = {.is_counted = row->cancelled_at_ms == 0 &&
-                                                        !life_is_frozen(execution)};
+    const struct lifecycle_return timed_out = {.is_counted = row->cancelled_at_ms == 0 &&
+                                                             !lifecycle_is_frozen(execution)};
     struct task_row was = *row;
     enum status status;
 
@@ -605,7 +605,7 @@ static enum status on_due(struct execution *execution, struct task_row *row)
         status = row->suspended_on.size > 0 ? step_time_out(execution, row, row->suspended_on)
                                             : STATUS_OK;
         if (status == STATUS_OK) {
-            status = life_wait(execution, row);
+            status = lifecycle_wait(execution, row);
         }
         return status == STATUS_OK ? task_save(execution, &was, row) : status;
     }
@@ -613,11 +613,11 @@ static enum status on_due(struct execution *execution, struct task_row *row)
         row->error_type = slice_of_string(TASK_ERROR_TIMEOUT);
         row->error_message = slice_of_string("the attempt took longer than timeout_ms");
     }
-    return life_return(execution, &timed_out, &was, row);
+    return lifecycle_return(execution, &timed_out, &was, row);
 }
 
-enum status life_on_due(struct execution *execution, uint64_t namespace_id, struct slice id,
-                        uint32_t *budget)
+enum status lifecycle_on_due(struct execution *execution, uint64_t namespace_id, struct slice id,
+                             uint32_t *budget)
 {
     struct task_row row;
     enum status status;

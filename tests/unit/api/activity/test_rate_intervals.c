@@ -8,7 +8,7 @@
 
 #include "api/activity/activity.h"
 
-#define AT(step) ((uint64_t)(step)*RATE_STEP_MS)
+#define AT(interval) ((uint64_t)(interval)*RATE_INTERVAL_MS)
 
 static struct rate_sum sum;
 
@@ -33,81 +33,81 @@ static void a_bucket_includes_its_upper_bound(void **state)
     }
 }
 
-static void a_step_is_shown_when_its_10_s_are_over(void **state)
+static void an_interval_is_shown_when_its_10_s_are_over(void **state)
 {
     static struct rate_history history;
 
     (void)state;
-    rate_history_step(&history, AT(1000))->counts[RATE_READS]++;
-    rate_history_step(&history, AT(1000) + 9999)->counts[RATE_READS]++;
-    sum_up(&history, RATE_STEPS);
-    assert_int_equal(sum.n_steps - sum.first, 0);
-    rate_history_step(&history, AT(1000) + 10000)->counts[RATE_READS]++;
-    sum_up(&history, RATE_STEPS);
+    rate_history_interval(&history, AT(1000))->counts[RATE_READS]++;
+    rate_history_interval(&history, AT(1000) + 9999)->counts[RATE_READS]++;
+    sum_up(&history, RATE_INTERVALS);
+    assert_int_equal(sum.n_intervals - sum.first, 0);
+    rate_history_interval(&history, AT(1000) + 10000)->counts[RATE_READS]++;
+    sum_up(&history, RATE_INTERVALS);
 
-    assert_int_equal(sum.n_steps - sum.first, 1);
-    assert_int_equal(sum.steps[sum.first].number, 1000);
-    assert_int_equal(sum.steps[sum.first].counts[RATE_READS], 2);
+    assert_int_equal(sum.n_intervals - sum.first, 1);
+    assert_int_equal(sum.intervals[sum.first].number, 1000);
+    assert_int_equal(sum.intervals[sum.first].counts[RATE_READS], 2);
 }
 
-static void the_last_360_steps_are_kept(void **state)
+static void the_last_360_intervals_are_kept(void **state)
 {
     static struct rate_history history;
 
     (void)state;
     for (unsigned i = 0; i <= 361; i++) {
-        rate_history_step(&history, AT(1000 + i))->counts[RATE_WRITES] = i;
+        rate_history_interval(&history, AT(1000 + i))->counts[RATE_WRITES] = i;
     }
-    sum_up(&history, RATE_STEPS);
-    assert_int_equal(sum.n_steps - sum.first, 360);
-    assert_int_equal(sum.steps[0].counts[RATE_WRITES], 1);
-    assert_int_equal(sum.steps[359].counts[RATE_WRITES], 360);
+    sum_up(&history, RATE_INTERVALS);
+    assert_int_equal(sum.n_intervals - sum.first, 360);
+    assert_int_equal(sum.intervals[0].counts[RATE_WRITES], 1);
+    assert_int_equal(sum.intervals[359].counts[RATE_WRITES], 360);
 
     sum_up(&history, 2);
-    assert_int_equal(sum.n_steps - sum.first, 2);
-    assert_int_equal(sum.steps[0].counts[RATE_WRITES], 359);
+    assert_int_equal(sum.n_intervals - sum.first, 2);
+    assert_int_equal(sum.intervals[0].counts[RATE_WRITES], 359);
 }
 
-static void steps_stay_in_order_when_the_time_jumps(void **state)
+static void intervals_stay_in_order_when_the_time_jumps(void **state)
 {
     static struct rate_history history;
 
     (void)state;
-    rate_history_step(&history, AT(1000))->counts[RATE_READS] = 1;
-    rate_history_step(&history, AT(9000))->counts[RATE_READS] = 2;
-    rate_history_step(&history, AT(1003))->counts[RATE_READS] = 3;
-    sum_up(&history, RATE_STEPS);
+    rate_history_interval(&history, AT(1000))->counts[RATE_READS] = 1;
+    rate_history_interval(&history, AT(9000))->counts[RATE_READS] = 2;
+    rate_history_interval(&history, AT(1003))->counts[RATE_READS] = 3;
+    sum_up(&history, RATE_INTERVALS);
 
-    assert_int_equal(sum.n_steps - sum.first, 3);
-    assert_int_equal(sum.steps[sum.first].counts[RATE_READS], 1);
-    assert_int_equal(sum.steps[sum.first + 1].counts[RATE_READS], 0);
+    assert_int_equal(sum.n_intervals - sum.first, 3);
+    assert_int_equal(sum.intervals[sum.first].counts[RATE_READS], 1);
+    assert_int_equal(sum.intervals[sum.first + 1].counts[RATE_READS], 0);
 }
 
-static bool add(const struct rate_step *step, unsigned times, size_t cut_bytes)
+static bool add(const struct rate_interval *interval, unsigned times, size_t cut_bytes)
 {
     struct buffer report = BUFFER_EMPTY;
     bool is_added;
 
     for (unsigned i = 0; i < times; i++) {
-        rate_step_encode(step, &report);
+        rate_interval_encode(interval, &report);
     }
     is_added = rate_sum_add(&sum, slice_of(report.data, report.size - cut_bytes));
     buffer_close(&report);
     return is_added;
 }
 
-/* The sum has the step 7, and nothing in it. */
+/* The sum has the interval 7, and nothing in it. */
 static void begin_sum(void)
 {
     static struct rate_history history;
 
-    (void)rate_history_step(&history, AT(8));
+    (void)rate_history_interval(&history, AT(8));
     sum_up(&history, 1);
 }
 
 static void requests_are_added_and_tasks_are_those_of_the_leader(void **state)
 {
-    static const struct rate_step steps[] = {
+    static const struct rate_interval intervals[] = {
         {7, {[RATE_READS] = 1, [RATE_TASKS_FAILED] = 90}, 2, false, "n2"},
         {7, {[RATE_READS] = 2, [RATE_TASKS_FAILED] = 5}, 2, true, "n2"},
         {7, {[RATE_READS] = 4, [RATE_TASKS_FAILED] = 70}, 1, true, "n3"},
@@ -116,26 +116,26 @@ static void requests_are_added_and_tasks_are_those_of_the_leader(void **state)
 
     (void)state;
     begin_sum();
-    for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
-        assert_true(add(&steps[i], 1, 0));
+    for (size_t i = 0; i < sizeof intervals / sizeof *intervals; i++) {
+        assert_true(add(&intervals[i], 1, 0));
     }
 
-    assert_int_equal(sum.steps[0].counts[RATE_READS], 15);
-    assert_int_equal(sum.steps[0].counts[RATE_TASKS_FAILED], 5);
-    assert_string_equal(sum.steps[0].leader, "n2");
+    assert_int_equal(sum.intervals[0].counts[RATE_READS], 15);
+    assert_int_equal(sum.intervals[0].counts[RATE_TASKS_FAILED], 5);
+    assert_string_equal(sum.intervals[0].leader, "n2");
 }
 
 static void an_invalid_report_adds_nothing(void **state)
 {
-    static const struct rate_step step = {.number = 7, .counts = {[RATE_READS] = 1}};
+    static const struct rate_interval interval = {.number = 7, .counts = {[RATE_READS] = 1}};
 
     (void)state;
     begin_sum();
-    assert_false(add(&step, 0, 0));
-    assert_false(add(&step, 2, 1));
-    assert_false(add(&step, 362, 0));
-    assert_int_equal(sum.steps[0].counts[RATE_READS], 0);
-    assert_true(add(&step, 361, 0));
+    assert_false(add(&interval, 0, 0));
+    assert_false(add(&interval, 2, 1));
+    assert_false(add(&interval, 362, 0));
+    assert_int_equal(sum.intervals[0].counts[RATE_READS], 0);
+    assert_true(add(&interval, 361, 0));
 }
 
 static void tasks_that_are_executed_again_after_a_start_are_not_counted(void **state)
@@ -144,7 +144,7 @@ static void tasks_that_are_executed_again_after_a_start_are_not_counted(void **s
     const struct survey_question question = {.topic = TOPIC_RATES, .limit = 1};
     struct activity *activity = activity_new();
     struct buffer report = BUFFER_EMPTY;
-    struct rate_step step;
+    struct rate_interval interval;
     struct slice rest;
 
     (void)state;
@@ -157,10 +157,10 @@ static void tasks_that_are_executed_again_after_a_start_are_not_counted(void **s
     activity_report(activity, &question, &report);
 
     rest = buffer_slice(&report);
-    assert_true(rate_step_next(&rest, &step));
-    assert_int_equal(step.counts[RATE_READS], 2);
-    assert_int_equal(step.counts[RATE_TASKS_SUCCEEDED], 3);
-    assert_int_equal(step.counts[RATE_TASKS_FAILED], 1);
+    assert_true(rate_interval_next(&rest, &interval));
+    assert_int_equal(interval.counts[RATE_READS], 2);
+    assert_int_equal(interval.counts[RATE_TASKS_SUCCEEDED], 3);
+    assert_int_equal(interval.counts[RATE_TASKS_FAILED], 1);
     buffer_close(&report);
     activity_free(activity);
 }
@@ -169,9 +169,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_bucket_includes_its_upper_bound),
-        cmocka_unit_test(a_step_is_shown_when_its_10_s_are_over),
-        cmocka_unit_test(the_last_360_steps_are_kept),
-        cmocka_unit_test(steps_stay_in_order_when_the_time_jumps),
+        cmocka_unit_test(an_interval_is_shown_when_its_10_s_are_over),
+        cmocka_unit_test(the_last_360_intervals_are_kept),
+        cmocka_unit_test(intervals_stay_in_order_when_the_time_jumps),
         cmocka_unit_test(requests_are_added_and_tasks_are_those_of_the_leader),
         cmocka_unit_test(an_invalid_report_adds_nothing),
         cmocka_unit_test(tasks_that_are_executed_again_after_a_start_are_not_counted),

@@ -1,4 +1,4 @@
-#include "storage/tasks/look.h"
+#include "storage/tasks/task_view.h"
 
 #include "storage/schema/keys.h"
 #include "storage/schema/origin.h"
@@ -11,7 +11,7 @@
 
 /* --- Single rows --- */
 
-enum status look_agent(struct view *view, uint64_t namespace_id, struct slice id,
+enum status view_agent(struct view *view, uint64_t namespace_id, struct slice id,
                        struct agent_row *row, struct agent_counts *counts)
 {
     enum status status = agent_read(view->txn, namespace_id, id, row);
@@ -19,7 +19,7 @@ enum status look_agent(struct view *view, uint64_t namespace_id, struct slice id
     return status == STATUS_OK ? agent_read_counts(view->txn, row->object_id, counts) : status;
 }
 
-enum status look_exact_counts(struct view *view, uint64_t namespace_id, const struct agent_row *row,
+enum status view_exact_counts(struct view *view, uint64_t namespace_id, const struct agent_row *row,
                               struct agent_counts *counts)
 {
     return agent_correct_counts(view->txn, namespace_id, row->id, counts);
@@ -33,7 +33,7 @@ static enum status read_instance(struct view *view, uint64_t namespace_id, struc
     return status == STATUS_OK ? instance_read(view->txn, agent->object_id, id, row) : status;
 }
 
-enum status look_instance(struct view *view, uint64_t namespace_id, struct slice agent_id,
+enum status view_instance(struct view *view, uint64_t namespace_id, struct slice agent_id,
                           struct slice id, struct instance_row *row)
 {
     struct agent_row agent;
@@ -42,13 +42,13 @@ enum status look_instance(struct view *view, uint64_t namespace_id, struct slice
     return status == STATUS_OK && row->forget_at_ms != 0 ? STATUS_NOT_FOUND : status;
 }
 
-enum status look_task(struct view *view, uint64_t namespace_id, struct slice id,
+enum status view_task(struct view *view, uint64_t namespace_id, struct slice id,
                       struct task_row *row)
 {
     return task_read(view->txn, namespace_id, id, row);
 }
 
-enum status look_task_values(struct view *view, const struct task_row *row,
+enum status view_task_values(struct view *view, const struct task_row *row,
                              struct task_values *values)
 {
     enum status status = task_read_text(view->txn, row, TASK_PAYLOAD, &values->payload);
@@ -88,7 +88,7 @@ static enum status take_agent(void *data, struct slice key, struct slice payload
     return status;
 }
 
-enum status look_agents(struct view *view, uint64_t namespace_id, enum list_order order,
+enum status view_agents(struct view *view, uint64_t namespace_id, enum list_order order,
                         struct buffer *position, agent_row_cb cb, void *data)
 {
     struct agent_walk agents = {view, cb, data};
@@ -120,7 +120,7 @@ static enum status take_instance(void *data, struct slice key, struct slice payl
     return status;
 }
 
-enum status look_instances(struct view *view, uint64_t namespace_id, struct slice agent_id,
+enum status view_instances(struct view *view, uint64_t namespace_id, struct slice agent_id,
                            enum list_order order, struct buffer *position, instance_row_cb cb,
                            void *data)
 {
@@ -199,7 +199,7 @@ static struct key choose_index(uint64_t namespace_id, const struct task_filter *
     return key_task_index_prefix(namespace_id, attribute, value);
 }
 
-enum status look_tasks(struct view *view, uint64_t namespace_id, const struct task_filter *filter,
+enum status view_tasks(struct view *view, uint64_t namespace_id, const struct task_filter *filter,
                        struct buffer *position, task_row_cb cb, void *data)
 {
     struct task_walk tasks = {view, namespace_id, filter, cb, data};
@@ -257,12 +257,12 @@ static uint64_t next_start_of(const struct agent_row *agent, const struct agent_
                : by_rate_ms;
 }
 
-enum status look_next_start(struct view *view, uint64_t namespace_id, struct slice agent_id,
+enum status view_next_start(struct view *view, uint64_t namespace_id, struct slice agent_id,
                             uint64_t *next_start_ms)
 {
     struct agent_counts counts;
     struct agent_row agent;
-    enum status status = look_agent(view, namespace_id, agent_id, &agent, &counts);
+    enum status status = view_agent(view, namespace_id, agent_id, &agent, &counts);
 
     if (status == STATUS_OK) {
         *next_start_ms = next_start_of(&agent, &counts, present_ms(view));
@@ -295,7 +295,7 @@ static enum status can_take(struct view *view, const struct agent_row *agent,
     return status;
 }
 
-enum status look_poll(struct view *view, uint64_t namespace_id, const struct poll_operation *poll,
+enum status view_poll(struct view *view, uint64_t namespace_id, const struct poll_operation *poll,
                       struct poll_view *found)
 {
     struct instance_row instance;
@@ -325,11 +325,11 @@ enum status look_poll(struct view *view, uint64_t namespace_id, const struct pol
         status = can_take(view, &agent, poll, found, &can);
     }
     found->can_take = can;
-    found->outlook = instance.forget_at_ms != 0 || !is_same || can ? POLL_BRINGS : POLL_WAITS;
+    found->outlook = instance.forget_at_ms != 0 || !is_same || can ? POLL_HAS_WORK : POLL_WAITS;
     return status;
 }
 
-enum status look_ready(struct view *view, uint64_t namespace_id, struct slice agent_id,
+enum status view_ready(struct view *view, uint64_t namespace_id, struct slice agent_id,
                        uint64_t now_ms, uint32_t most, struct ready_view *ready)
 {
     struct agent_counts counts;
@@ -342,7 +342,7 @@ enum status look_ready(struct view *view, uint64_t namespace_id, struct slice ag
     uint64_t place;
     uint64_t room;
     uint64_t id;
-    enum status status = look_agent(view, namespace_id, agent_id, &agent, &counts);
+    enum status status = view_agent(view, namespace_id, agent_id, &agent, &counts);
 
     *ready = (struct ready_view){0};
     if (status != STATUS_OK) {
@@ -374,7 +374,7 @@ enum status look_ready(struct view *view, uint64_t namespace_id, struct slice ag
 
 /* --- Leases --- */
 
-enum status look_leases(struct view *view, lease_cb cb, void *data)
+enum status view_leases(struct view *view, lease_cb cb, void *data)
 {
     struct key prefix = key_prefix(KEY_LEASE);
     struct lease_row row;
@@ -399,7 +399,7 @@ enum status look_leases(struct view *view, lease_cb cb, void *data)
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-enum status look_lease(struct view *view, uint64_t epoch)
+enum status view_lease(struct view *view, uint64_t epoch)
 {
     struct key key = key_lease(epoch);
     struct slice payload;
@@ -407,7 +407,7 @@ enum status look_lease(struct view *view, uint64_t epoch)
     return txn_get(view->txn, key_slice(&key), &payload);
 }
 
-enum status look_changed_lease(struct view *view, uint64_t namespace_id, struct slice name,
+enum status view_changed_lease(struct view *view, uint64_t namespace_id, struct slice name,
                                uint64_t *epoch, uint64_t *ttl_ms)
 {
     const uint8_t *end = memchr(name.data, '/', name.size);
@@ -417,7 +417,7 @@ enum status look_changed_lease(struct view *view, uint64_t namespace_id, struct 
     if (end == NULL) {
         return STATUS_CORRUPT;
     }
-    status = look_instance(view, namespace_id, slice_of(name.data, (size_t)(end - name.data)),
+    status = view_instance(view, namespace_id, slice_of(name.data, (size_t)(end - name.data)),
                            slice_from(name, (size_t)(end - name.data) + 1), &row);
     if (status == STATUS_OK) {
         *epoch = row.epoch;
@@ -428,7 +428,7 @@ enum status look_changed_lease(struct view *view, uint64_t namespace_id, struct 
 
 /* --- Schedules --- */
 
-enum status look_schedule(struct view *view, uint64_t namespace_id, struct slice id,
+enum status view_schedule(struct view *view, uint64_t namespace_id, struct slice id,
                           struct schedule_row *row)
 {
     return schedule_read(view->txn, namespace_id, id, row);
@@ -452,7 +452,7 @@ static enum status take_schedule(void *data, struct slice key, struct slice payl
     return status;
 }
 
-enum status look_schedules(struct view *view, uint64_t namespace_id, enum list_order order,
+enum status view_schedules(struct view *view, uint64_t namespace_id, enum list_order order,
                            struct buffer *position, schedule_row_cb cb, void *data)
 {
     struct schedule_walk schedules = {cb, data};
@@ -490,7 +490,7 @@ static enum status take_planned(void *data, struct slice key, struct slice paylo
     return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
 }
 
-enum status look_planned_schedules(struct view *view, struct buffer *position, due_schedule_cb cb,
+enum status view_planned_schedules(struct view *view, struct buffer *position, due_schedule_cb cb,
                                    void *data)
 {
     struct planned_walk schedules = {view, cb, data};
@@ -504,7 +504,7 @@ enum status look_planned_schedules(struct view *view, struct buffer *position, d
     return view_walk_page(view, &walk, position);
 }
 
-enum status look_due_schedules(struct view *view, uint64_t now_ms, due_schedule_cb cb, void *data)
+enum status view_due_schedules(struct view *view, uint64_t now_ms, due_schedule_cb cb, void *data)
 {
     struct key prefix = key_prefix(KEY_SCHEDULE_DUE);
     struct schedule_row row;
