@@ -19,30 +19,29 @@
 #define FULL_FLUSH_BYTES      (128U << 20)
 #define FULL_CHECKPOINT_BYTES (64U << 20)
 
+/* How much of @range a machine with @memory_bytes gets: none up to @from_bytes, all from @to_bytes
+ * on, and in proportion between them. */
+static uint64_t part_of(uint64_t range, uint64_t memory_bytes, uint64_t from_bytes,
+                        uint64_t to_bytes)
+{
+    if (memory_bytes <= from_bytes) {
+        return 0;
+    }
+    return memory_bytes >= to_bytes ? range
+                                    : range * (memory_bytes - from_bytes) / (to_bytes - from_bytes);
+}
+
 /* Interpolate linearly from @least at BUDGET_LEAST_BYTES to @most at BUDGET_FULL_BYTES. */
 static uint64_t scale(uint64_t memory_bytes, uint64_t least, uint64_t most)
 {
-    if (memory_bytes <= BUDGET_LEAST_BYTES) {
-        return least;
-    }
-    if (memory_bytes >= BUDGET_FULL_BYTES) {
-        return most;
-    }
-    return least + (most - least) * (memory_bytes - BUDGET_LEAST_BYTES) /
-                       (BUDGET_FULL_BYTES - BUDGET_LEAST_BYTES);
+    return least + part_of(most - least, memory_bytes, BUDGET_LEAST_BYTES, BUDGET_FULL_BYTES);
 }
 
 /* Like scale() up to @full, and then linearly to @most at BUDGET_AMPLE_BYTES. */
 static uint64_t scale_further(uint64_t memory_bytes, uint64_t least, uint64_t full, uint64_t most)
 {
-    if (memory_bytes <= BUDGET_FULL_BYTES) {
-        return scale(memory_bytes, least, full);
-    }
-    if (memory_bytes >= BUDGET_AMPLE_BYTES) {
-        return most;
-    }
-    return full + (most - full) * (memory_bytes - BUDGET_FULL_BYTES) /
-                      (BUDGET_AMPLE_BYTES - BUDGET_FULL_BYTES);
+    return scale(memory_bytes, least, full) +
+           part_of(most - full, memory_bytes, BUDGET_FULL_BYTES, BUDGET_AMPLE_BYTES);
 }
 
 struct budget budget_of(uint64_t memory_bytes)
