@@ -1,17 +1,12 @@
-"""A chat without a route, and one scripted assistant for Pydantic AI and LangGraph.
-
-As a program, this is a worker with the framework that its argument names.
-"""
+"""A chat without a route, and one scripted assistant for Pydantic AI and LangGraph."""
 
 import asyncio
 import json
-import os
-import sys
 from contextlib import aclosing
 from dataclasses import dataclass, field
 
 from cluster import PATIENCE_S, until
-from holdfast_client import Event, Holdfast, flag_outage, new_id
+from holdfast_client import Event, flag_outage, new_id
 from holdfast_client._async.rows import AsyncRows
 from steps_lib import ended
 
@@ -70,6 +65,9 @@ class Assistant:
         if tools and prompt[-1].startswith("user: "):
             for name in tools:
                 yield Call(name)
+            return
+        if "wrong" in words and prompt[-1].startswith("user: "):
+            yield Call("read", {"size": "large"})
             return
         if "fail" in words:
             raise ValueError("the password is hunter2")
@@ -353,18 +351,3 @@ def count_events_read(monkeypatch):
 
     monkeypatch.setattr(AsyncRows, "_page", counting)
     return counts
-
-
-def main():
-    hf = Holdfast()
-    answer = Assistant(hf).handler(sys.argv[1])
-
-    async def handle(task):
-        await task.client.items.put("worker", os.getpid())
-        return await answer(task)
-
-    hf.worker(sys.argv[2], handle, concurrency=4, ttl_ms=5000).run()
-
-
-if __name__ == "__main__":
-    main()

@@ -15,7 +15,8 @@ const openai = {
   turnOf({ input }) {
     const asked = input.findLastIndex(({ role }) => role === 'user')
     const hasResult = input.slice(asked).some(({ type }) => type === 'function_call_output')
-    return { question: input[asked].content[0].text, hasResult }
+    const { content } = input[asked]
+    return { question: content[0].text ?? content, hasResult }
   },
 
   refusalOf({ input }, stored) {
@@ -129,10 +130,12 @@ const SETTINGS = {
   google: (connection) => [google, { model: createGoogleGenerativeAI(connection)('gemini-3-pro-preview') }],
 }
 
+const textOf = (event) => `${event.type ? `event: ${event.type}\n` : ''}data: ${JSON.stringify(event)}\n\n`
+
 export const SERVICES = Object.keys(SETTINGS)
 
 /**
- * Returns the `settings` for streamText(), and the bodies of all `requests`. The service stores the items of a
+ * Returns its `url`, the `settings` for streamText(), and the bodies of all `requests`. The service stores the items of a
  * response only when the test calls `store()` with the number of its request. The next responses end after
  * as many events as `lengths` says, and are then `truncated` and never stored.
  */
@@ -146,7 +149,7 @@ export async function startService(t, name) {
     if (message) return res.writeHead(400).end(JSON.stringify({ type: 'error', error }))
     const { question, hasResult } = api.turnOf(body)
     const kind = { look: hasResult ? 'text' : 'call', think: 'limit' }[question] ?? 'text'
-    const events = [...api.eventsOf(number, kind, body)].map((event) => `data: ${JSON.stringify(event)}\n\n`)
+    const events = [...api.eventsOf(number, kind, body)].map(textOf)
     const length = service.lengths.shift() ?? Infinity
     if (length < events.length) service.truncated.add(number)
     res.writeHead(200, { 'content-type': 'text/event-stream' })
@@ -154,6 +157,6 @@ export async function startService(t, name) {
   })
   const [api, settings] = SETTINGS[name]({ baseURL: url, apiKey: 'none' })
   const store = (number) => service.truncated.has(number) || stored.add(`${number}`)
-  const service = { settings, requests: [], lengths: [], truncated: new Set(), store }
+  const service = { url, settings, requests: [], lengths: [], truncated: new Set(), store }
   return service
 }
