@@ -98,6 +98,7 @@ clients_tests = \
 	clients/typescript/test/full/ai-progress.test.js \
 	clients/typescript/test/full/ai-python-page.test.js \
 	clients/typescript/test/full/ai-python-route.test.js \
+	clients/typescript/test/full/ai-python-workers.test.js \
 	clients/typescript/test/full/ai-silence.test.js \
 	clients/typescript/test/full/ai-stops.test.js \
 	clients/typescript/test/full/ai-streams.test.js \

@@ -163,14 +163,15 @@ def test_each_decision_reaches_its_call_also_in_a_second_attempt(hf, assistant, 
     calls = [Call("pay", id="a"), Call("look", id="b"), Call("pay", id="c"), Call("refund", id="d")]
     assistant.responds(calls, [Release()], [Call("pay", id="a")], ["Done"])
     with chatting(hf, assistant.graph(interrupt_mode=mode)) as chat:
-        asked = chat.ask("go")
-        looked = "look input-available" if mode == "batched" else "look output-available"
-        assert asked[:2] == ["pay approval-requested", looked]
+        looked = [] if mode == "batched" else ["look output-available"]
+        asked = [f"{name} approval-requested" for name in ("pay", "pay", "refund")]
+        assert chat.ask("go") == [asked[0], *looked, *asked[1:]]
         chat.decide(False, True, True)
         chat.wait()
         chat.decide(True)
         chat.wait()
-    ended = [f"{name} output-available" for name in ("look", "pay", "refund", "pay")]
+    names = ["pay", "refund", "look"] if mode == "batched" else ["look", "pay", "refund"]
+    ended = [f"{name} output-available" for name in [*names, "pay"]]
     assert chat.last() == ["pay output-denied", *ended, "Done"]
     assert [*map(assistant.count, ["look", "pay", "refund"])] == [1, 2, 1]
 
@@ -187,6 +188,21 @@ def test_any_other_interrupt_is_a_call_that_returns_the_decision(hf):
             chat.decide(approved)
             chat.wait()
     assert chat.last() == ["interrupt output-available", "interrupt output-denied", "(True, False)"]
+
+
+def test_a_tool_that_interrupts_appears_when_it_resumes(hf, assistant):
+    def confirm() -> str:
+        """A tool."""
+        return str([interrupt("Sure?"), interrupt("Really?")])
+
+    assistant.responds([Call("confirm")], ["Done"])
+    with chatting(hf, assistant.graph(tools=[confirm])) as chat:
+        assert chat.ask("go") == ["interrupt approval-requested"]
+        for _ in range(2):
+            chat.decide(True)
+            chat.wait()
+    assert chat.last() == [*["interrupt output-available"] * 2, "confirm output-available", "Done"]
+    assert assistant.prompts[-1][-1] == "result: [True, True]"
 
 
 def test_an_approval_in_a_subgraph_resumes_it(hf, assistant):

@@ -84,8 +84,13 @@ def test_an_approved_call_is_stored_once(chat, assistant):
     chat.decide(True)
     chat.wait()
 
-    assert chat.last() == ["look output-available", "pay output-available", "Half and look pay"]
-    assert chat.messages()[-1]["parts"][2]["approval"]["approved"] is True
+    assert sorted(chat.last()) == [
+        "Half and look pay",
+        "look output-available",
+        "pay output-available",
+    ]
+    [paid] = [part for part in chat.messages()[-1]["parts"] if part["type"] == "tool-pay"]
+    assert paid["approval"]["approved"] is True
     assert (len(chat.events()), assistant.count("look"), assistant.count("pay")) == (2, 1, 1)
 
 

@@ -115,21 +115,27 @@ for (const framework of FRAMEWORKS) {
   test(`${framework}: the stored message is what each version of the SDK makes of the chunks`, async (t) => {
     const app = await PythonApp.start(t, framework)
     const page = await app.open()
-    async function check() {
+    const shows = (...texts) => until(() => page.status === 'ready' && `${page.messages.map(textOf)}` === `${texts}`)
+    async function check(...texts) {
+      await shows(...texts)
       const { base, chunks } = (await hf.items.get(`recorded/${(await app.lastTask()).id}`)).value
       const { parts } = (await page.log(hf)).at(-1)
       for (const sdk of [oldest, pinned, newest]) assert.deepEqual(parts, await assembleWith(sdk, base, chunks))
     }
-    for (const text of ['think cite look', 'wrong', 'think read pay refund']) {
+    const texts = []
+    for (const text of ['think cite look', 'wrong']) {
       await page.sendMessage({ text })
-      assert.ifError(page.error)
-      await check()
-      await until(() => page.status === 'ready' && page.messages.length % 2 === 0)
+      texts.push(text, `Half and ${text}`)
+      await check(...texts)
     }
+    const text = 'think read pay refund'
+    await page.sendMessage({ text })
+    // The graph's call of `read` waits for the decisions, so only the chunks have it.
+    if (framework === 'langgraph') await until(() => page.status === 'ready' && statesOf(page.lastMessage).length === 2)
+    else await check(...texts, text, '')
     await decideAll(page, true, false)
-    await page.shows('Half and think read pay refund')
-    await check()
-    assert.deepEqual(statesOf((await page.log(hf)).at(-1)), ['output-available', 'output-available', 'output-denied'])
+    await check(...texts, text, `Half and ${text}`)
+    assert.deepEqual(statesOf(page.lastMessage).sort(), ['output-available', 'output-available', 'output-denied'])
   })
 
   test(`${framework}: no question ends the chat or runs a tool, and a page gets no internal error`, async (t) => {
@@ -184,7 +190,7 @@ test('the routes and workers of both languages serve one chat in turn', async (t
 })
 
 // With the number of events in their two responses to "look".
-for (const [service, events] of Object.entries({ openai: 24, anthropic: 22, google: 7 })) {
+for (const [service, events] of Object.entries({ openai: 23, anthropic: 23, google: 7 })) {
   test(`${service}: with Pydantic AI's model class, the next question is answered after a stop`, async (t) => {
     const { url } = await startService(t, service)
     const all = Array.from({ length: events }, (_, i) => i + 1)

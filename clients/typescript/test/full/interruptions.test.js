@@ -265,7 +265,7 @@ test('each page that prints a worker with a model call has a row', () => {
   const find = ['docs', 'clients', '-name', 'node_modules', '-prune', '-o', '-name', '*.md', '-print']
   const pages = execFileSync('find', find, { cwd: TOP, encoding: 'utf8' }).trimEnd().split('\n')
   const callsModel =
-    /streamText\(|sendMessages\(|runWith\(|flag_?[oO]utage\(|durable\(task|prepare\(task|Session\.run\(task/
+    /streamText\(|answer_chat\(|sendMessages\(|runWith\(|flag_?[oO]utage\(|durable\(task|prepare\(task|Session\.run\(task/
   const lacking = pages.filter((page) => {
     const code =
       readFileSync(join(TOP, page), 'utf8')

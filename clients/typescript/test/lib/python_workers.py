@@ -1,7 +1,7 @@
 """A worker for the agent "assistant", with the scripted assistant of the Python client's tests.
 
 The item `framework` says who answers: "pydantic_ai", "langgraph", or another worker. It can also
-name a `service` of reasoning-services.js with its `url`, and after how many of its events to `stop`.
+name a `service` of reasoning-services.js, its `url`, and after how many events to `stop`.
 The item `recorded/TASK` gets the chunks of each complete answer.
 """
 
@@ -88,7 +88,9 @@ async def answer(task):
     choice = (await task.client.items.get("framework")).value
     if isinstance(choice, dict):
         http = stopping_client(task, choice.get("stop", -1))
-        model = model_of(choice["service"], base_url=choice["url"], api_key="none", http_client=http)
+        model = model_of(
+            choice["service"], base_url=choice["url"], api_key="none", http_client=http
+        )
         return await assistant.handler("pydantic_ai", model)(task)
     if choice not in ("pydantic_ai", "langgraph"):
         raise Release(10)

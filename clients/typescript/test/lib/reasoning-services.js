@@ -37,9 +37,9 @@ const openai = {
     }
     const response = { id: `resp_${n}`, created_at: 1, model: 'gpt-5' }
     const summary = [
-      ['reasoning_summary_part.added', { summary_index: 0 }],
+      ['reasoning_summary_part.added', { summary_index: 0, part: { type: 'summary_text', text: '' } }],
       ['reasoning_summary_text.delta', { summary_index: 0, delta: 'Hm.' }],
-      ['reasoning_summary_part.done', { summary_index: 0 }],
+      ['reasoning_summary_part.done', { summary_index: 0, part: { type: 'summary_text', text: 'Hm.' } }],
     ]
     yield { type: 'response.created', response }
     yield* item(0, { type: 'reasoning', id: `rs_${n}` }, summary, { encrypted_content: 'secret' })
@@ -55,7 +55,8 @@ const openai = {
     }
     const usage = { input_tokens: 1, output_tokens: 1 }
     const incomplete_details = kind === 'limit' ? { reason: 'max_output_tokens' } : null
-    yield { type: `response.${kind === 'limit' ? 'incomplete' : 'completed'}`, response: { usage, incomplete_details } }
+    const status = kind === 'limit' ? 'incomplete' : 'completed'
+    yield { type: `response.${status}`, response: { ...response, status, output: [], usage, incomplete_details } }
   },
 }
 
@@ -92,6 +93,8 @@ const anthropic = {
   },
 }
 
+const SIGNATURE = btoa('signed') // Google's SDK for Python decodes it.
+
 const google = {
   turnOf({ contents }) {
     const parts = contents.filter(({ role }) => role === 'user').flatMap(({ parts }) => parts)
@@ -102,7 +105,7 @@ const google = {
     for (const [i, { parts }] of contents.entries()) {
       const call = parts.find(({ functionCall }) => functionCall)
       if (parts.length === 0) return 'a message is empty'
-      if (call && call.thoughtSignature !== 'signed') return 'a function call lacks its signature'
+      if (call && call.thoughtSignature !== SIGNATURE) return 'a function call lacks its signature'
       if (call && !contents[i + 1]?.parts[0].functionResponse) return 'a function call lacks its response'
     }
     return undefined
@@ -112,7 +115,7 @@ const google = {
     const event = (parts, finishReason) => ({ candidates: [{ content: { role: 'model', parts }, finishReason }] })
     yield event([{ text: 'Hm.', thought: true }])
     if (kind !== 'limit') yield event([{ text: 'Fine.' }])
-    if (kind === 'call') yield event([{ functionCall: { name: 'look', args: {} }, thoughtSignature: 'signed' }])
+    if (kind === 'call') yield event([{ functionCall: { name: 'look', args: {} }, thoughtSignature: SIGNATURE }])
     yield event([], kind === 'limit' ? 'MAX_TOKENS' : 'STOP')
   },
 }

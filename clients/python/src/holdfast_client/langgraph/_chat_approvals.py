@@ -9,7 +9,7 @@ from typing import Any
 
 from langgraph.types import Interrupt
 
-from ..ai._answer.assembler import Chunk
+from ..ai._answer.assembler import Chunk, last_step_start
 from ..ai._calls import approval_of, calls_of, id_of
 from ..ai._values import Json, Message
 from ._chat_messages import INTERRUPT_TOOL, call_chunk, stands_for_interrupt
@@ -47,6 +47,23 @@ def request_chunks(
             else:  # The chat does not have a subgraph's calls yet.
                 yield call_chunk(id, INTERRUPT_TOOL, request)
             yield {"type": "tool-approval-request", "toolCallId": call_id, "approvalId": id}
+
+
+def without_held_calls(message: Message) -> Message:
+    """Omits the calls that wait for an interrupt, but need no approval themselves.
+
+    A page would take them for its own tools, and would not send its decisions before their results.
+    """
+    parts = [part for part in message["parts"] if part.get("state") != "input-available"]
+    return {**message, "parts": parts}
+
+
+def held_call_chunks(message: Message, open_calls: Sequence[Json]) -> Iterator[Chunk]:
+    """Restores what `without_held_calls` has omitted, when the graph resumes."""
+    shown = {*map(id_of, message["parts"][last_step_start(message["parts"]) :])}
+    for call in open_calls:
+        if call["id"] not in shown:
+            yield call_chunk(call["id"], call["name"], call["args"])
 
 
 def is_from_graph(approval: Json) -> bool:

@@ -4,6 +4,7 @@ Each stored answer has a mark. It names the answer's last checkpoint, and how ma
 covers. A turn starts at the last mark, and its input is what the chat has after that mark.
 """
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -51,6 +52,8 @@ class Start:
     known: set[str]
     """The ids of the state's messages that precede this task's part of the answer."""
     last_input_id: str | None = None
+    open_calls: Sequence[Json] = ()
+    """The calls of the state that the resumed graph will finish."""
 
 
 def _id_of(config: RunnableConfig | None) -> str | None:
@@ -91,10 +94,10 @@ class ChatThread:
         if state is None:
             return await self._from_log(messages, newest, input, is_whole=not marks)
         if decided or (turn.retry_id and answers_in(turn.base)):
+            old, resume = messages_in(state.values), answers_in(turn.base)
             config = self._config_for(state, newest)
-            return Start(
-                Command(resume=answers_in(turn.base)), config, {*messages_in(state.values)}
-            )
+            open_calls = open_calls_in([*old.values()])
+            return Start(Command(resume=resume), config, {*old}, open_calls=open_calls)
         index, mark = marks[-1]
         return await self._after_mark(messages[index:], mark, state, newest, input)
 

@@ -13,7 +13,7 @@ from ..ai._answer.assembler import Chunk, assemble
 from ..ai._answer.attempt import Turn
 from ..ai._calls import approval_of, calls_by_id
 from ..ai._values import Json, Message
-from ._chat_approvals import answered_chunks
+from ._chat_approvals import answered_chunks, held_call_chunks, without_held_calls
 from ._chat_messages import call_chunk, files_of, messages_in, result_chunk, texts_of
 from ._chat_start import Mark, Start
 
@@ -56,7 +56,9 @@ class Transcript:
         calls = calls_by_id(turn.base).items()
         self._is_denied = {id: approval_of(call).get("approved") is False for id, call in calls}
         self._open = {id for id, call in calls if not call.get("state", "").startswith("output-")}
-        self._opening = [*answered_chunks(turn.base)]
+        held = [*held_call_chunks(turn.base, start.open_calls)]
+        self._note_calls(held)
+        self._opening = [*answered_chunks(turn.base), *held]
         self._requests: list[Chunk] = []
         self._show(self._opening)
 
@@ -142,10 +144,13 @@ class Transcript:
             )
         else:
             self._show(chunks)
+        self._note_calls(calls)
+        return chunks
+
+    def _note_calls(self, calls: list[Chunk]) -> None:
         for call in calls:
             self._is_denied[call["toolCallId"]] = False
             self._open.add(call["toolCallId"])
-        return chunks
 
     def ask(self, requests: Iterable[Chunk]) -> None:
         """For the interrupts at which the graph has stopped. Their nodes will run again."""
@@ -166,6 +171,8 @@ class Transcript:
 
     def message(self, with_previews: bool) -> Message:
         message = assemble(self._turn.base, self._settled_chunks())
+        if self._requests:
+            message = without_held_calls(message)
         chunks: list[Chunk] = []
         if self._checkpoint_id is not None:
             mark = Mark(self._checkpoint_id, len(message["parts"]))

@@ -36,8 +36,9 @@ const remoteWorker = (page) => ({
   }),
 })
 // The printed tool `pay` only prints.
+const PRINTED_PAYMENT = 'print = lambda *_, pay=fixtures.paying("pay"), **__: pay()'
 const PYDANTIC_TOOLS = `
-  print = lambda *_, pay=fixtures.paying("pay"), **__: pay()
+  ${PRINTED_PAYMENT}
   TestModel = FunctionModel = lambda **_: fixtures.pydantic_model()`
 const remoteAgent = (page) =>
   python(blocksOf(page, 'python'), { given: PYDANTIC_TOOLS, last: 'agent.tool_plain(fixtures.paying("charge"))' })
@@ -48,6 +49,13 @@ const pydanticFiles = (page, agent, handler) =>
     last: `
       ${agent}.tool_plain(fixtures.paying("charge"))
       AsyncHoldfast().worker("assistant", ${handler}).run()`,
+  })
+
+/** The page's worker whose block matches `pattern`. */
+const chatFiles = (page, pattern, edits, last = '') =>
+  python(edited(blocksOf(page, 'python', pattern), { 'pay(cents: int)': 'pay()', ...edits }), {
+    given: PRINTED_PAYMENT,
+    last: `${last}create_worker().run()`,
   })
 
 /** The page's node for the model runs between two nodes that pay. */
@@ -131,6 +139,29 @@ export const PROGRAMS = {
     User: ChatUser,
     ...WITH_APPROVAL,
     files: (page) => aiFiles(page, 'agent.js'),
+  },
+  'Python chat, Pydantic AI': {
+    page: `${PY}/chat.md`,
+    kind: 'A chat with Pydantic AI',
+    User: ChatUser,
+    ...WITH_APPROVAL,
+    files: (page) =>
+      chatFiles(
+        page,
+        /HoldfastDurability/,
+        { '"openai:gpt-5"': 'fixtures.pydantic_model()' },
+        'agent.tool_plain(fixtures.paying("charge")); ',
+      ),
+  },
+  'Python chat, LangGraph': {
+    page: `${PY}/chat.md`,
+    kind: 'A chat with LangGraph',
+    User: ChatUser,
+    ...WITH_APPROVAL,
+    files: (page) =>
+      chatFiles(page, /HoldfastSaver/, {
+        '"openai:gpt-5", [pay]': 'fixtures.langchain_model(), [fixtures.paying("charge"), pay]',
+      }),
   },
   'AG-UI': {
     page: `${JS}/ag-ui.md`,
