@@ -203,7 +203,12 @@ class Assistant:
             return AIMessageChunk(each)
 
         class Model(BaseChatModel):
-            _llm_type, _generate = "mock", None
+            @property
+            def _llm_type(model):
+                return "mock"
+
+            def _generate(model, *_, **__):
+                raise AssertionError("a chat streams")
 
             def bind_tools(model, *_, **__):
                 return model

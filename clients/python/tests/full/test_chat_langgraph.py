@@ -6,6 +6,7 @@ from decimal import Decimal
 from typing import Annotated, TypedDict
 
 import pytest
+from langchain.agents.middleware import after_model
 from langchain.tools import ToolRuntime
 from langchain_core.language_models import FakeListChatModel
 from langchain_core.messages import AIMessage, RemoveMessage, ToolMessage
@@ -162,7 +163,9 @@ def test_an_approval_without_its_checkpoint_has_expired(hf, assistant):
 def test_each_decision_reaches_its_call_also_in_a_second_attempt(hf, assistant, mode):
     calls = [Call("pay", id="a"), Call("look", id="b"), Call("pay", id="c"), Call("refund", id="d")]
     assistant.responds(calls, [Release()], [Call("pay", id="a")], ["Done"])
-    with chatting(hf, assistant.graph(interrupt_mode=mode)) as chat:
+    with chatting(
+        hf, assistant.graph(**({} if mode == "batched" else {"interrupt_mode": mode}))
+    ) as chat:
         looked = [] if mode == "batched" else ["look output-available"]
         asked = [f"{name} approval-requested" for name in ("pay", "pay", "refund")]
         assert chat.ask("go") == [asked[0], *looked, *asked[1:]]
@@ -268,6 +271,25 @@ def test_a_retry_after_a_stop_runs_the_approved_tool_that_was_abandoned(hf, assi
         assistant.release("pay")
         chat.retry()
     assert chat.last() == ["pay output-available", "Half and pay"]
+
+
+def test_a_retry_can_ask_for_the_approval_of_a_call_that_the_stop_has_closed(hf, assistant):
+    @after_model
+    async def linger(*_):
+        await assistant.reach("linger")
+
+    assistant.hold("linger")
+    with chatting(hf, assistant.graph(linger)) as chat:
+        chat.send("look pay")
+        chat.shows("tool-input-available")
+        chat.stop()
+        assistant.release("linger")
+        chat.retry()
+        assert chat.last() == ["pay approval-requested"]
+        assert "errorText" not in chat.messages()[-1]["parts"][-1]
+        chat.decide(True)
+        chat.wait()
+    assert chat.last() == ["pay output-available", "look output-available", "Half and look pay"]
 
 
 def test_a_failure_keeps_the_text_that_has_reached_the_state(hf):

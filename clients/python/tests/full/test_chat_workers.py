@@ -4,7 +4,6 @@ import json
 from functools import partial
 
 import pytest
-from pydantic_ai import ModelHTTPError
 
 from chat_lib import FRAMEWORKS, Assistant, Call, Chat, outline_of, text
 from holdfast_client import Fail, Release
@@ -195,9 +194,15 @@ def test_a_release_in_the_last_attempt_stores_nothing(hf, chat, assistant):
     assert (chat.events()[-1].seq, assistant.count("look")) == (2, 1)
 
 
-def test_an_answer_outlasts_an_outage_without_storing_a_part(chat, assistant, monkeypatch):
+def test_an_answer_outlasts_an_outage_without_storing_a_part(
+    chat, assistant, framework, monkeypatch
+):
+    if framework == "pydantic_ai":
+        from pydantic_ai import ModelHTTPError as HttpError
+    else:
+        from worker_lib import StatusError as HttpError
     shorten_delays(monkeypatch)
-    outages = ([ModelHTTPError(503, "mock")] for _ in range(5))
+    outages = ([HttpError(503, "mock")] for _ in range(5))
     assistant.responds([Call("look")], *outages, ["Whole"])
     assert chat.ask("go") == ["look output-available", "Whole"]
     assert (chat.events()[-1].seq, assistant.count("look")) == (2, 1)

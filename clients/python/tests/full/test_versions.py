@@ -29,6 +29,18 @@ TESTS = {
     "openai-agents": (["full/test_openai_agents.py", "full/test_openai_agents_runs.py"], ["mypy"]),
     "pydantic-ai": (["full/test_pydantic_ai.py"], []),
 }
+# By extra: pytest's arguments for its chat worker. These run without a provider's package.
+CHAT = "full/test_chat_workers.py", "-k"
+CHAT_TESTS = {
+    "langgraph": [
+        "full/test_chat_langgraph.py",
+        *CHAT,
+        "langgraph and not (ends_early or per_call)",
+    ],
+    "pydantic-ai": ["full/test_chat_pydantic_ai.py", *CHAT, "pydantic_ai and not ends_early"],
+}
+# No release of LangChain declares the oldest versions of both LangGraph and langchain-core.
+LANGCHAIN = "langchain==1.3.9"
 EXTRAS = ["", *PROJECT["optional-dependencies"]]
 
 
@@ -68,9 +80,14 @@ def test_the_oldest_versions_pass_the_tests(extra, tmp_path, monkeypatch):
     pins = [str(each).replace(">=", "==") for each in requirements_of(extra)]
     pins += [f"{name}=={version(name)}" for name in ["pytest", *tools]]
     python = tmp_path / "bin/python"
-    for command in (
+    commands = [
         [sys.executable, "-m", "venv", tmp_path],
         [python, "-m", "pip", "install", "-q", "--no-compile", *PROJECT["dependencies"], *pins],
         [python, "-m", "pytest", "-q", "--tb=short", *files],
-    ):
+    ]
+    if extra == "langgraph":
+        commands.append([python, "-m", "pip", "install", "-q", "--no-deps", LANGCHAIN])
+    if extra in CHAT_TESTS:
+        commands.append([python, "-m", "pytest", "-q", "--tb=short", *CHAT_TESTS[extra]])
+    for command in commands:
         subprocess.run(command, cwd=PACKAGE / "tests", check=True)

@@ -10,7 +10,7 @@ from typing import Any
 from langgraph.types import Interrupt
 
 from ..ai._answer.assembler import Chunk, last_step_start
-from ..ai._calls import approval_of, calls_of, id_of
+from ..ai._calls import INTERRUPTED, approval_of, calls_of, id_of
 from ..ai._values import Json, Message
 from ._chat_messages import INTERRUPT_TOOL, call_chunk, stands_for_interrupt
 
@@ -59,8 +59,9 @@ def without_held_calls(message: Message) -> Message:
 
 
 def held_call_chunks(message: Message, open_calls: Sequence[Json]) -> Iterator[Chunk]:
-    """Restores what `without_held_calls` has omitted, when the graph resumes."""
-    shown = {*map(id_of, message["parts"][last_step_start(message["parts"]) :])}
+    """Opens the calls that a resumed graph will finish, if they are omitted or were stopped."""
+    step = message["parts"][last_step_start(message["parts"]) :]
+    shown = {id_of(part) for part in step if part.get("errorText") != INTERRUPTED}
     for call in open_calls:
         if call["id"] not in shown:
             yield call_chunk(call["id"], call["name"], call["args"])

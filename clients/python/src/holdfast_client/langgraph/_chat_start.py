@@ -93,7 +93,7 @@ class ChatThread:
             raise Fail(EXPIRED, retry=False)
         if state is None:
             return await self._from_log(messages, newest, input, is_whole=not marks)
-        if decided or (turn.retry_id and answers_in(turn.base)):
+        if decided or (turn.retry_id and (self._has_begun(newest) or answers_in(turn.base))):
             old, resume = messages_in(state.values), answers_in(turn.base)
             config = self._config_for(state, newest)
             open_calls = open_calls_in([*old.values()])
