@@ -84,6 +84,7 @@ def test_a_graph_that_would_forget_the_chat_is_refused(hf):
         (fitting, {"config": THREAD}, "config.configurable.thread_id is set by"),
         (fitting, {"input": {"messages": []}}, "input.messages is set by"),
         (fitting, {"durability": "exit"}, "durability is set by"),
+        (fitting, {"last": 20}, "last is not an option of astream"),
     ):
         with chatting(hf, graph, **options) as chat:
             chat.send("go")
@@ -177,6 +178,17 @@ def test_each_decision_reaches_its_call_also_in_a_second_attempt(hf, assistant, 
     ended = [f"{name} output-available" for name in [*names, "pay"]]
     assert chat.last() == ["pay output-denied", *ended, "Done"]
     assert [*map(assistant.count, ["look", "pay", "refund"])] == [1, 2, 1]
+
+
+def test_an_ignored_request_can_be_approved_after_the_later_messages_are_removed(hf, assistant):
+    with chatting(hf, graph := assistant.graph()) as chat:
+        chat.ask("pay")
+        chat.ask("no")
+        chat.rewind(2)
+        chat.decide(True)
+        chat.wait()
+    assert chat.last() == ["pay output-available", "Half and pay"]
+    assert texts_in(graph) == ["pay", "", "paid", "Half and pay"]
 
 
 def test_any_other_interrupt_is_a_call_that_returns_the_decision(hf):

@@ -73,7 +73,7 @@ def test_a_capability_that_changes_the_events_is_not_bypassed(hf, assistant):
                 yield replace(event, part=TextPart("***")) if is_text else event
 
     assistant.responds(["secret"])
-    with chatting(hf, assistant.agent(Redaction())) as chat:
+    with chatting(hf, assistant.agent(), capabilities=[Redaction()]) as chat:
         assert chat.ask("go") == ["***"]
 
 

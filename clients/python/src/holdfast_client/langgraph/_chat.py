@@ -1,6 +1,7 @@
 """Answers a chat of the AI SDK with a graph that has a `messages` channel and a HoldfastSaver."""
 
-from collections.abc import Mapping
+import inspect
+from collections.abc import Iterable, Mapping
 from contextlib import aclosing
 from typing import Any
 
@@ -32,6 +33,7 @@ STREAMING: Json = {
     "durability": "sync",
     "version": "v1",
 }
+OPTIONS = inspect.signature(Pregel.astream).parameters  # It ignores any other option.
 OWN_KEYS = "thread_id", "checkpoint_id", "checkpoint_ns"
 
 
@@ -106,7 +108,7 @@ class _Chat:
         transcript.ask(request_chunks(state.interrupts, open_calls, self._task.id))
 
 
-def _refuse(given: Mapping[str, Any], names: Any, prefix: str = "") -> None:
+def _refuse(given: Mapping[str, Any], names: Iterable[str], prefix: str = "") -> None:
     for name in names:
         if name in given:
             raise InvalidArgument(prefix + name, "is set by answer_chat")
@@ -134,4 +136,6 @@ async def answer_chat(
     _refuse(input or {}, ["messages"], "input.")
     _refuse(configurable_of(config), OWN_KEYS, "config.configurable.")
     _refuse(options, STREAMING)
+    if unknown := sorted(options.keys() - OPTIONS):
+        raise InvalidArgument(unknown[0], "is not an option of astream")
     return await answer(task, _Chat(task, graph, saver, {**(input or {})}, config or {}, options))

@@ -9,7 +9,6 @@ from typing import Any, Final, TypeVar, cast
 import pydantic_ai as ai
 from pydantic import ValidationError
 from pydantic_ai.agent import AbstractAgent
-from pydantic_ai.capabilities import AbstractCapability
 from pydantic_ai.ui import NativeEvent
 from pydantic_ai.ui.vercel_ai import VercelAIAdapter
 from pydantic_ai.ui.vercel_ai.request_types import SubmitMessage, UIMessage
@@ -23,7 +22,7 @@ from .._ids import new_id
 from ..ai._answer.assembler import Chunk, assemble
 from ..ai._answer.attempt import Ending, Turn, answer, check_task
 from ..ai._answer.history import read_log
-from ..ai._answer.prompt import continued_for_model, earlier_for_model
+from ..ai._answer.prompt import answer_for_model, earlier_for_model
 from ..ai._answer.unfinished import up_to_last_call, without_last_text
 from ..ai._calls import is_call
 from ..ai._log import Log
@@ -68,15 +67,6 @@ def _as_json(chunk: BaseChunk) -> Chunk:
         if hasattr(chunk, name):
             sent.setdefault(name, None)
     return sent
-
-
-def _has_stream_hook(agent: AbstractAgent[Any, Any], options: dict[str, Any]) -> bool:
-    """Whether a capability may change the run's events, as one that redacts text does."""
-    leaves: list[AbstractCapability[Any]] = []
-    for capability in agent.root_capability, *(options.get("capabilities") or ()):
-        capability.apply(leaves.append)
-    others = (each for each in leaves if not isinstance(each, HoldfastDurability))
-    return any(each.has_wrap_run_event_stream for each in others)
 
 
 class _Events:
@@ -137,7 +127,7 @@ class _Chat:
     def _adapter_for(self, turn: Turn) -> VercelAIAdapter[Any, Any]:
         messages = [earlier_for_model(entry.message) for entry in turn.earlier]
         if turn.base["parts"]:
-            messages.append(continued_for_model(turn.base))
+            messages.append(answer_for_model(turn.base))
         if self._last is not None and len(messages) >= self._last:
             roles = [message["role"] for message in messages]
             del messages[: roles.index("user") if "user" in roles else 0]
@@ -146,12 +136,11 @@ class _Chat:
 
     async def run(self, turn: Turn) -> None:
         adapter, events = self._adapter_for(turn), _Events(self._options["run_id"])
-        is_live = not _has_stream_hook(self._agent, self._options)
         copying = asyncio.create_task(self._copy(adapter, events, turn))
         try:
             # A retry needs new steps, because the old ones are in the stored message.
             with durable(self._task, name=turn.retry_id):
-                listen(events.add_live if is_live else lambda _: None)
+                listen(events.add_live)
                 async with _closing(adapter.run_stream_native(**self._options)) as run:
                     async for event in run:
                         events.add(event)

@@ -11,6 +11,7 @@ from weakref import WeakKeyDictionary
 import anyio
 import pydantic_ai as ai
 from pydantic_ai import durable_exec as engine
+from pydantic_ai.capabilities import AbstractCapability
 
 from .. import _checks as check
 from .._background.draft import DraftWriter
@@ -29,6 +30,7 @@ from ._journal import QUESTION, Journal, fingerprint_of
 from ._outputs import Output
 
 Policy = Mapping[str, Any]
+Listener = Callable[[ai.AgentStreamEvent], None]
 
 MODEL_OPERATIONS = (engine.ModelRequestId, engine.ModelCompactMessagesId, engine.ModelCountTokensId)
 LATE_TOOLSET = "$late"
@@ -44,7 +46,7 @@ class _Scope:
     task: AsyncTask
     name: str | None
     draft: DraftWriter | None
-    on_event: Callable[[ai.AgentStreamEvent], None] | None = None
+    on_event: Listener | None = None
     """If set, it gets the events of `write_draft` in place of the draft."""
 
     def journal(self, agent: str) -> Journal:
@@ -82,9 +84,20 @@ def durable(
         _scope.reset(token)
 
 
-def listen(on_event: Callable[[ai.AgentStreamEvent], None]) -> None:
-    """Makes `write_draft` pass its events to this function, until the end of `durable()`."""
+def listen(on_event: Listener) -> None:
+    """Makes `write_draft` pass its events to this function, until the end of `durable()`.
+
+    It gets none if another capability may change the run's events, for example to redact text.
+    """
     _scope.get().on_event = on_event
+
+
+def _has_stream_hook(context: ai.RunContext[Any]) -> bool:
+    leaves: list[AbstractCapability[Any]] = []
+    if context.root_capability is not None:
+        context.root_capability.apply(leaves.append)
+    others = (each for each in leaves if not isinstance(each, HoldfastDurability))
+    return any(each.has_wrap_run_event_stream for each in others)
 
 
 def current_step() -> Step | None:
@@ -306,6 +319,8 @@ class HoldfastDurability(engine.BaseDurabilityCapability[Any]):
         if not self.in_durable_context:
             return await super().wrap_run(ctx, handler=handler)
         scope = _scope.get()
+        if scope.on_event is not None and _has_stream_hook(ctx):
+            scope.on_event = lambda _: None
         async with scope.journal(self.name).running(steps_of(scope.task._run)):
             return await super().wrap_run(ctx, handler=handler)
 

@@ -60,7 +60,7 @@ def _is_usable(part: Part) -> bool:
     return part.get("state") != "input-streaming" if is_own_call(part) else is_finished(part)
 
 
-def _answer_for_model(message: Message) -> Message:
+def answer_for_model(message: Message) -> Message:
     """Providers reject calls that they have not finished, and reasoning that nothing follows."""
     parts = [*filter(_is_usable, message["parts"])]
     end = max((i for i, part in enumerate(parts, 1) if _is_result(part)), default=0)
@@ -72,12 +72,7 @@ def earlier_for_model(message: Message) -> Message:
     """For a message that the answer does not continue."""
     if message["role"] != "assistant":
         return _question_for_model(message)
-    return map_calls(_answer_for_model(message), closed_call)
-
-
-def continued_for_model(base: Message) -> Message:
-    """For the result of `with_all_calls_decided`."""
-    return _answer_for_model(base)
+    return map_calls(answer_for_model(message), closed_call)
 
 
 def with_all_calls_decided(message: Message) -> Message:
