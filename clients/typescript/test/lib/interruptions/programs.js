@@ -149,7 +149,7 @@ export const PROGRAMS = {
       chatFiles(
         page,
         /HoldfastDurability/,
-        { '"openai:gpt-5"': 'fixtures.pydantic_model()' },
+        { '"openai:gpt-6.1-sol"': 'fixtures.pydantic_model()' },
         'agent.tool_plain(fixtures.paying("charge")); ',
       ),
   },
@@ -160,7 +160,7 @@ export const PROGRAMS = {
     ...WITH_APPROVAL,
     files: (page) =>
       chatFiles(page, /HoldfastSaver/, {
-        '"openai:gpt-5", [pay]': 'fixtures.langchain_model(), [fixtures.paying("charge"), pay]',
+        '"openai:gpt-6.1-sol", [pay]': 'fixtures.langchain_model(), [fixtures.paying("charge"), pay]',
       }),
   },
   'AG-UI': {
