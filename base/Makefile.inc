@@ -53,10 +53,10 @@ libbase_a_SOURCES = \
 	base/os/zone.c base/os/zone.h \
 	base/text/base64.c base/text/base64.h \
 	base/text/calendar.c base/text/calendar.h \
-	base/text/cron_expression.c base/text/cron_expression.h \
-	base/text/cron_field.c \
-	base/text/cron_interval.c \
-	base/text/cron_parser.h \
+	base/text/cron/cron_expression.c base/text/cron/cron_expression.h \
+	base/text/cron/cron_field.c \
+	base/text/cron/cron_interval.c \
+	base/text/cron/cron_parser.h \
 	base/text/decimal.c base/text/decimal.h \
 	base/text/escape.c base/text/escape.h \
 	base/text/flags.c base/text/flags.h \

@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #include "base/os/zone.h"
-#include "base/text/cron_expression.h"
+#include "base/text/cron/cron_expression.h"
 
 /* Check that a new schedule may use the time zone @name, such as Europe/Berlin, and fill in
  * @names. Returns STATUS_INVALID if not. The functions below also accept some zones that are

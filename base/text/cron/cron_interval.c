@@ -1,5 +1,5 @@
 /* Parses the interval after "@every" or in "rate()": "90s", "1h30m", "1.5h", "5 minutes". */
-#include "base/text/cron_parser.h"
+#include "base/text/cron/cron_parser.h"
 
 #define SECOND_MS UINT64_C(1000)
 #define MINUTE_MS (60 * SECOND_MS)

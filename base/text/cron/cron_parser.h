@@ -4,7 +4,7 @@
 
 #include <strings.h>
 
-#include "base/text/cron_expression.h"
+#include "base/text/cron/cron_expression.h"
 
 enum cron_field {
     CRON_SECOND,

@@ -5,7 +5,7 @@
 
 #include <xxhash.h>
 
-#include "base/text/cron_parser.h"
+#include "base/text/cron/cron_parser.h"
 
 #define DAYS_OF_ALL_MONTHS 28u
 #define SATURDAY           6u

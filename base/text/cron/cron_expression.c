@@ -4,9 +4,9 @@
  *   six words     second minute hour day month weekday         Spring, node-cron, Quartz
  *                 minute hour day month weekday year           EventBridge
  *   seven words   second minute hour day month weekday year    Quartz */
-#include "base/text/cron_expression.h"
+#include "base/text/cron/cron_expression.h"
 
-#include "base/text/cron_parser.h"
+#include "base/text/cron/cron_parser.h"
 
 static bool is_blank(uint8_t character)
 {
