@@ -67,6 +67,7 @@ clients_tests = \
 	clients/python/tests/full/test_gevent.py \
 	clients/python/tests/full/test_langgraph.py \
 	clients/python/tests/full/test_langgraph_model.py \
+	clients/python/tests/full/test_langgraph_owners.py \
 	clients/python/tests/full/test_langgraph_page.py \
 	clients/python/tests/full/test_langgraph_runs.py \
 	clients/python/tests/full/test_langgraph_store.py \
@@ -118,6 +119,7 @@ clients_tests = \
 	clients/typescript/test/full/integration-types.test.js \
 	clients/typescript/test/full/interruptions.test.js \
 	clients/typescript/test/full/langgraph-model.test.js \
+	clients/typescript/test/full/langgraph-owners.test.js \
 	clients/typescript/test/full/langgraph-postgres.test.js \
 	clients/typescript/test/full/langgraph-runs.test.js \
 	clients/typescript/test/full/langgraph-search.test.js \

@@ -49,7 +49,7 @@ async def ask(model: BaseChatModel, messages: list[BaseMessage]) -> BaseMessage:
     """Calls the model. Users see a Fail's message, so the provider's details go only to the log."""
     try:
         async with asyncio.timeout(MODEL_TIMEOUT_S):
-            reply = await model.ainvoke(messages)
+            return await model.ainvoke(messages)
     except TimeoutError as error:
         raise Fail("the model has not answered in time") from error
     except APIStatusError as error:
@@ -59,11 +59,7 @@ async def ask(model: BaseChatModel, messages: list[BaseMessage]) -> BaseMessage:
     except APIConnectionError as error:
         raise Fail("the model's server cannot be reached") from error
     except Exception as error:
-        raise Fail("the model has reported an error") from error
-    # LangChain also returns normally if the stream has ended early.
-    if isinstance(model, ChatOpenAI) and not reply.response_metadata.get("finish_reason"):
-        raise Fail("the model has not finished its answer")
-    return reply
+        raise Fail("the model has not finished its answer") from error
 
 
 async def call_model(state: MessagesState, config: RunnableConfig) -> dict[str, Any]:

@@ -127,6 +127,15 @@ def test_the_application_can_update_the_state_between_turns(hf, assistant):
         assert chat.ask("b") == ["Half and a+x+y+b"]
 
 
+def test_the_thread_follows_a_chat_that_has_a_new_user(hf, assistant):
+    with chatting(hf, graph := shop_of(assistant)) as chat:
+        chat.ask("tea")
+        hf.sessions.patch(chat.id, user_id="bob")
+        chat._task["user_id"] = "bob"
+        assert chat.ask("milk") == ["Half and tea+milk"]
+    assert [thread.user_id for thread in graph.checkpointer.threads()] == ["bob"]
+
+
 def test_the_log_is_read_only_back_to_the_mark(hf, assistant, monkeypatch):
     counts = count_events_read(monkeypatch)
     with chatting(hf, assistant.graph()) as chat:

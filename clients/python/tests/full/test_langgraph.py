@@ -368,6 +368,7 @@ def test_a_thread_has_16_requests_under_way_and_holds_up_no_other(relay, is_asyn
             started.add(request)
             answers.wait()
 
+    assert saver.get_tuple(thread_of("wide")) is None  # As a graph does before it writes.
     relay.refuses = hold_back
     configs = [thread_of("wide", checkpoint_ns=f"child{i}", user_id="ada") for i in range(17)]
 

@@ -49,10 +49,10 @@ export function placeOf(config: RunnableConfig): Place {
 }
 
 /** Applications keep anything under the name `user_id`, so no value of it fails a run. */
-export function userOf(config: RunnableConfig): string | undefined {
+export function userOf(config: RunnableConfig, ofTask = attemptOf(config)?.user_id): string | undefined {
   const given = asText(config.configurable?.['user_id'])
   if (is.isLabel(given)) return given as string
-  return attemptOf(config)?.user_id ?? (typeof given === 'string' && given !== '' ? safeId(given) : undefined)
+  return ofTask ?? (typeof given === 'string' && given !== '' ? safeId(given) : undefined)
 }
 
 export const attemptOf = (config: RunnableConfig): Attempt | undefined =>

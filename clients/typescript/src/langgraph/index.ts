@@ -16,11 +16,11 @@ import * as is from '../arguments.js'
 import type { Client } from '../client.js'
 import { HoldfastError, InvalidArgument } from '../errors.js'
 import type { RunningTask } from '../run.js'
-import type { Attempt } from './attempt.js'
 import { Cache } from './cache.js'
-import { attemptOf, hasThread, placeOf, threadOf, type Place } from './config.js'
+import { attemptOf, hasThread, placeOf, threadOf, userOf } from './config.js'
 import { CLOCKS, ThreadKeys, threadPrefixesOf, type ThreadRecord } from './layout.js'
 import { Limiter } from './limiter.js'
+import { isForeign, transfer } from './owners.js'
 import { prepare } from './prepare.js'
 import { Reader, type CheckpointRow } from './reader.js'
 import { CURRENT, only, readRanges } from './requests.js'
@@ -92,23 +92,21 @@ export class HoldfastSaver extends BaseCheckpointSaver {
     if (task.client.namespace !== this.#hf.namespace) {
       throw new InvalidArgument('task', `must be in the saver's namespace, ${this.#hf.namespace}`)
     }
-    const prepared = await prepare(this.#reader(placeOf(config ?? {}).keys), task, input, config)
+    const reader = this.#reader(placeOf(config ?? {}).keys, userOf(config, task.user_id))
+    const prepared = await prepare(reader, task, input, config)
     return prepared as [Prepared<Input>, Config]
   }
 
   async getTuple(config: RunnableConfig): Promise<CheckpointTuple | undefined> {
     if (!hasThread(config)) return undefined
-    const place = placeOf(config)
-    return this.#limiter.run(place.keys.entry, () => this.#load(place, attemptOf(config)))
+    return this.#limiter.run(placeOf(config).keys.entry, () => this.#load(config))
   }
 
   /** Thread by thread and namespace by namespace, the newest checkpoint first. */
   async *list(config: RunnableConfig, options: CheckpointListOptions = {}): AsyncGenerator<CheckpointTuple> {
     let left = options.limit ?? Infinity
     if (left <= 0) return
-    const threads = hasThread(config) ? [placeOf(config).keys] : this.threads()
-    for await (const { thread_id } of threads) {
-      const reader = this.#reader(new ThreadKeys(thread_id))
+    for await (const reader of this.#readersOf(config)) {
       const rows = select(reader, config, options)
       for (let isLast = false; !isLast;) {
         const batch: CheckpointRow[] = []
@@ -144,7 +142,8 @@ export class HoldfastSaver extends BaseCheckpointSaver {
     channels: string[]
   }): Promise<Record<string, DeltaChannelHistory>> {
     const { keys, ns, id } = placeOf(options.config)
-    return this.#limiter.run(keys.entry, () => this.#reader(keys).deltaHistory(ns, id, options.channels))
+    const reader = this.#reader(keys, userOf(options.config))
+    return this.#limiter.run(keys.entry, () => reader.deltaHistory(ns, id, options.channels))
   }
 
   /** The random fraction keeps two branches of a thread from giving different values the same version. */
@@ -160,6 +159,14 @@ export class HoldfastSaver extends BaseCheckpointSaver {
     await this.#hf.items.deletePrefix(keys.all)
     await this.#hf.items.delete(keys.entry)
     this.#cache.users.set(keys.entry, null)
+  }
+
+  /** Gives the thread to another user. It can be repeated if it fails. The thread must not run meanwhile. */
+  async transferThread(threadId: string, user_id: string): Promise<void> {
+    const keys = threadOf(threadId, 'threadId')
+    is.label(user_id, 'user_id')
+    await transfer(this.#hf, keys, user_id)
+    this.#cache.users.set(keys.entry, undefined)
   }
 
   /** The threads whose ids begin with the prefix, read page by page. */
@@ -209,8 +216,23 @@ export class HoldfastSaver extends BaseCheckpointSaver {
     return newest
   }
 
-  async #load({ keys, ns, id }: Place, attempt: Attempt | undefined): Promise<CheckpointTuple | undefined> {
-    const loaded = await this.#reader(keys).loadAt(ns, id, this.#cache)
+  /** For the config's thread, or else for all threads that the config's user may read. */
+  async *#readersOf(config: RunnableConfig): AsyncGenerator<Reader, void> {
+    const user_id = userOf(config)
+    if (hasThread(config)) {
+      const reader = this.#reader(placeOf(config).keys, user_id)
+      if (user_id !== undefined) await reader.readOwn([])
+      yield reader
+      return
+    }
+    for await (const thread of this.threads()) {
+      if (!isForeign(thread.user_id, user_id)) yield this.#reader(new ThreadKeys(thread.thread_id), user_id)
+    }
+  }
+
+  async #load(config: RunnableConfig): Promise<CheckpointTuple | undefined> {
+    const [{ keys, ns, id }, attempt] = [placeOf(config), attemptOf(config)]
+    const loaded = await this.#reader(keys, userOf(config)).loadAt(ns, id, this.#cache)
     if (loaded === undefined || attempt === undefined) return loaded?.tuple
     const { row, tuple, writes } = loaded
     tuple.pendingWrites = attempt.rewind(writes, tuple.pendingWrites ?? [])
@@ -218,7 +240,7 @@ export class HoldfastSaver extends BaseCheckpointSaver {
     return tuple
   }
 
-  #reader(keys: ThreadKeys): Reader {
-    return new Reader(this.#hf, this.serde, keys)
+  #reader(keys: ThreadKeys, user_id?: string): Reader {
+    return new Reader(this.#hf, this.serde, keys, user_id)
   }
 }

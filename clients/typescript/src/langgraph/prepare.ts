@@ -9,6 +9,7 @@ import { Attempt, interruptIds, isInterruptId } from './attempt.js'
 import { Breakpoints } from './breakpoints.js'
 import { ATTEMPT, checkpointIdOf } from './config.js'
 import { Drain } from './drain.js'
+import { endingCheck } from './endings.js'
 import { lastSegmentOf, type RunRecord } from './layout.js'
 import type { CheckpointRow, Reader } from './reader.js'
 import { only, readRanges, type Row } from './requests.js'
@@ -76,6 +77,11 @@ async function bind(
 
 function withBoundAnswers(command: Command, run: RunRecord): Command {
   const { resume } = command
+  if (!isById(resume) && run.answered.length > 1) {
+    // LangGraph would give it to all of them, so one approval would approve everything.
+    const problem = `the graph has ${run.answered.length} open interrupts`
+    throw new Fail(`${problem}: answer with Command({ resume: { [interrupt_id]: answer } })`, { retry: false })
+  }
   const answers = isById(resume)
     ? run.answered.filter((id) => id in resume).map((id) => [id, resume[id]])
     : run.answered.map((id) => [id, resume])
@@ -93,7 +99,7 @@ function configOf(task: RunningTask<unknown>, attempt: Attempt, given: RunnableC
   // Inside a step, the graph's stop would fail the step.
   const { control } = given as { control?: unknown }
   const drain = control || stepsOf(task)?.current ? undefined : new Drain(task)
-  const own = [attempt.breakpoints.callback, ...(drain ? [drain.callback] : [])]
+  const own = [attempt.breakpoints.callback, endingCheck(), ...(drain ? [drain.callback] : [])]
   const { callbacks } = mergeConfigs(given.callbacks && { callbacks: given.callbacks }, { callbacks: own })
   const signal = given.signal ?? attempt.signal()
   return { ...given, ...(drain && { control: drain }), signal, callbacks, configurable }
@@ -105,13 +111,13 @@ export async function prepare(
   input: unknown,
   config: RunnableConfig,
 ): Promise<[input: unknown, config: RunnableConfig]> {
-  const { hf, keys } = reader
+  const { keys } = reader
   const writer = writerOf(task)
   const stopKey = keys.breakpoint(writer)
   const record = { ...only(keys.run(writer)), bytes: undefined }
   const ranges = [reader.rangeOf('', ''), record, only(keys.lastRun), only(stopKey)]
   type Found = [CheckpointRow[], Row<RunRecord>[], Row<{ writer: string }>[], Row<string>[]]
-  const [[newest], [stored], [last], [stop]] = (await readRanges(hf, ranges)) as Found
+  const [[newest], [stored], [last], [stop]] = (await reader.readOwn(ranges)) as Found
   if (stored !== undefined && last !== undefined && !isSameTask(writer, last.value.writer)) {
     throw new Fail('a later task has continued the thread; to repeat this input, create a new task', { retry: false })
   }

@@ -21,6 +21,7 @@ import {
   type Value,
   type WritesRecord,
 } from './layout.js'
+import { checkOwner } from './owners.js'
 import { MissingPieces, Pieces, type Chained } from './pieces.js'
 import { only, readRanges, type Range, type Row } from './requests.js'
 
@@ -58,7 +59,18 @@ export class Reader {
     readonly hf: Client,
     private readonly serde: SerializerProtocol,
     readonly keys: ThreadKeys,
+    /** For whom it reads. */
+    private readonly user_id: string | undefined,
   ) {}
+
+  /** Reads the ranges in one request with the thread's entry, and throws if the thread belongs to another user. */
+  async readOwn(ranges: Range[], cache?: Cache): Promise<Row<unknown>[][]> {
+    const [entries, ...found] = await readRanges(this.hf, [only(this.keys.entry), ...ranges])
+    const owner = entries?.[0]?.user_id ?? null
+    cache?.users.set(this.keys.entry, owner)
+    checkOwner(this.hf, this.keys, owner, this.user_id)
+    return found
+  }
 
   /** The range of the checkpoint with this id, or of the newest. */
   rangeOf(ns: string, id: string): Range {
@@ -83,9 +95,7 @@ export class Reader {
   async loadAt(ns: string, id: string, cache: Cache): Promise<Loaded | undefined> {
     const { keys } = this
     const guess = id === '' ? (cache.parts.get(keys.checkpoints(ns)) ?? []) : []
-    const ranges = [this.rangeOf(ns, id), only(keys.entry), ...rangesOf(guess)]
-    const [rows, entries, ...found] = await readRanges(this.hf, ranges)
-    cache.users.set(keys.entry, entries?.[0]?.user_id ?? null)
+    const [rows, ...found] = await this.readOwn([this.rangeOf(ns, id), ...rangesOf(guess)], cache)
     const row = rows?.[0] as CheckpointRow | undefined
     if (row === undefined) return undefined
     const parts = this.#partKeys(row)
@@ -129,7 +139,8 @@ export class Reader {
     const histories = new Map(channels.map((channel) => [channel, { writes: [] } as DeltaChannelHistory]))
     const open = new Set(channels)
     const missing = new Set<string>()
-    const [target] = open.size === 0 ? [] : await this.read<CheckpointRecord>(this.rangeOf(ns, id))
+    const [targets] = open.size === 0 ? [] : await this.readOwn([this.rangeOf(ns, id)])
+    const target = targets?.[0] as CheckpointRow | undefined
 
     for await (const page of this.#ancestors(ns, target?.value.parent_id ?? null)) {
       // For each ancestor, the channels for which its writes count.

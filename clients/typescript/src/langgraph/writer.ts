@@ -21,8 +21,9 @@ import { attemptOf, placeOf, userOf } from './config.js'
 import { segmentOf, type CheckpointRecord, type ThreadKeys, type Value, type WritesRecord } from './layout.js'
 import type { Limiter } from './limiter.js'
 import { withoutUndefinedInMessages } from './messages.js'
+import { checkOwner, isForeign, readOwner } from './owners.js'
 import { SMALL_RECORD, SMALL_VALUE, cut, type Chained } from './pieces.js'
-import { UNLESS_THERE, only, readRanges, writeAll, type Write } from './requests.js'
+import { UNLESS_THERE, writeAll, type Write } from './requests.js'
 
 export class Writer {
   constructor(
@@ -146,8 +147,12 @@ export class Writer {
   /** A config without a user, such as that of a snapshot, writes for the user that the thread has. */
   async #write(config: RunnableConfig, keys: ThreadKeys, first: Write[], last: Write[]): Promise<void> {
     await this.limiter.run(keys.entry, async () => {
-      let user_id = userOf(config) ?? this.cache.users.get(keys.entry)
-      if (user_id === undefined) user_id = (await readRanges(this.hf, [only(keys.entry)]))[0]?.[0]?.user_id ?? null
+      // LangGraph loads a thread before it writes, so the cache has the owner. A refusal never rests on the cache.
+      const named = userOf(config)
+      let owner = this.cache.users.get(keys.entry)
+      if (owner === undefined || isForeign(owner, named)) owner = await readOwner(this.hf, keys)
+      checkOwner(this.hf, keys, owner, named)
+      const user_id = named ?? owner
       this.cache.users.set(keys.entry, user_id)
       const { client = this.hf, unstored = [] } = attemptOf(config) ?? {}
       await writeAll(client, user_id ?? undefined, [...unstored, ...first], last)

@@ -1,13 +1,16 @@
-// Runs from `prepare` at breakpoints, in closing workers and in cancelled tasks. These rely on details of LangGraph, so
-// oldest-peers.test.js also runs them.
+// Runs from `prepare` at breakpoints, in closing workers, in cancelled tasks and with streams that end early. These rely
+// on details of LangGraph, so oldest-peers.test.js also runs them.
 // Needs Node.js 20.
 import assert from 'node:assert/strict'
 
 import { isLeaving } from '../../dist/esm/run.js'
 import { Cluster, until } from '../lib/cluster.js'
 import { emptyClient, gate, runTask } from '../lib/integrations.js'
-import { load, skip, test } from '../lib/langgraph.js'
+import { all, load, skip, test } from '../lib/langgraph.js'
 
+const { BaseChatModel } = await load('@langchain/core/language_models/chat_models')
+const { AIMessageChunk } = await load('@langchain/core/messages')
+const { ChatGenerationChunk } = await load('@langchain/core/outputs')
 const { Command, MessagesAnnotation, RunControl, START, StateGraph, interrupt } = await load('@langchain/langgraph')
 const { HoldfastSaver } = await load('holdfast-client/langgraph')
 const cluster = skip || (await Cluster.start({ size: 1 }))
@@ -157,3 +160,62 @@ test('a node whose result is being stored when its task is cancelled is not repe
   await hf.tasks.retry('t')
   assert.deepEqual([(await run()).status, starts], ['succeeded', ['pay', 'model']])
 })
+
+test('an answer without an id does not approve several interrupts', async () => {
+  const { hf, saver, invoke } = await setUp()
+  const paid = []
+  const builder = new StateGraph(MessagesAnnotation)
+  for (const bill of ['small', 'large']) {
+    builder.addNode(bill, () => void (interrupt(bill) && paid.push(bill))).addEdge(START, bill)
+  }
+  const graph = builder.compile({ checkpointer: saver })
+  const run = (input) => runTask(hf, {}, async (task) => (await invoke(graph, task, input)).__interrupt__)
+  const { id } = (await run(QUESTION)).result.find(({ value }) => value === 'small')
+
+  const refused = await run(new Command({ resume: true }))
+  assert.deepEqual([refused.status, refused.attempt, paid], ['failed', 1, []])
+  assert.match(refused.error.message, /2 open interrupts/)
+  await run(new Command({ resume: { [id]: true } }))
+  assert.deepEqual(paid, ['small'])
+})
+
+/** A model that streams one chunk with these fields. */
+function modelOf(fields) {
+  class Model extends BaseChatModel {
+    _llmType() {
+      return 'mock'
+    }
+    async *_streamResponseChunks(_messages, _options, run) {
+      const chunk = new ChatGenerationChunk({ text: 'Half', message: new AIMessageChunk({ content: 'Half', ...fields }) })
+      yield chunk
+      await run?.handleLLMNewToken('Half', undefined, undefined, undefined, undefined, { chunk })
+    }
+  }
+  return new Model({})
+}
+
+const usage_metadata = { input_tokens: 1, output_tokens: 1, total_tokens: 2 }
+for (const [fields, isWhole] of [
+  [{ response_metadata: { model_provider: 'openai' } }, false],
+  [{ response_metadata: { model_provider: 'openai', finish_reason: 'stop' } }, true],
+  [{ response_metadata: { model_provider: 'openai' }, usage_metadata }, true],
+  [{ response_metadata: { model_provider: 'anthropic' }, usage_metadata }, false],
+  [{ response_metadata: { model_provider: 'anthropic' }, additional_kwargs: { stop_reason: 'end_turn' } }, true],
+  [{}, true],
+]) {
+  test(`a stream with ${JSON.stringify(fields)} ${isWhole ? 'is' : 'is not'} the answer`, async () => {
+    const { hf, saver } = await setUp()
+    const graph = new StateGraph(MessagesAnnotation)
+      .addNode('model', async ({ messages }) => ({ messages: [await modelOf(fields).invoke(messages)] }))
+      .addEdge(START, 'model')
+      .compile({ checkpointer: saver })
+    const { error } = await runTask(hf, {}, async (task) => {
+      await all(await graph.stream(...(await saver.prepare(task, QUESTION, { ...THREAD, streamMode: 'messages' }))))
+    })
+    const { messages } = (await graph.getState(THREAD)).values
+    assert.deepEqual(
+      [messages.length, error?.message],
+      isWhole ? [2, undefined] : [1, "the model's stream ended before its response was complete"],
+    )
+  })
+}

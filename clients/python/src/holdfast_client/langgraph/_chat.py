@@ -7,7 +7,6 @@ from typing import Any
 
 from langchain_core.messages import AIMessageChunk, ToolMessage
 from langchain_core.runnables import RunnableConfig
-from langchain_core.runnables.config import merge_configs
 from langgraph.channels import LastValue
 from langgraph.pregel import Pregel
 
@@ -20,7 +19,6 @@ from ..ai._answer.unfinished import without_last_text
 from ..ai._log import Log
 from ..ai._values import Json, Message
 from ._chat_approvals import request_chunks
-from ._chat_endings import EndingCheck
 from ._chat_messages import data_chunk, messages_in, open_calls_in
 from ._chat_start import ChatThread, mark_of
 from ._chat_transcript import Transcript
@@ -49,7 +47,7 @@ class _Chat:
         config: RunnableConfig,
         options: Json,
     ) -> None:
-        self._task, self._graph, self._saver = task, graph, saver
+        self._task, self._graph = task, graph
         self._input, self._options = input, options
         self._thread = ChatThread(task, graph, saver, config)
         self._transcript: Transcript | None = None
@@ -69,9 +67,7 @@ class _Chat:
 
     async def run(self, turn: Turn) -> None:
         start = await self._thread.start_of(turn, self._input)
-        given, config = await self._saver.aprepare(self._task, start.input, start.config)
-        checks: RunnableConfig = {"callbacks": [EndingCheck()]}
-        config["callbacks"] = merge_configs({"callbacks": config["callbacks"]}, checks)["callbacks"]
+        given, config = await self._thread.prepare(start)
         self._transcript = transcript = Transcript(turn, start)
         is_finished = False
         events: Any = self._graph.astream(given, config, **self._options, **STREAMING)

@@ -17,6 +17,7 @@ from langgraph.types import Command, StateSnapshot
 from .._background.endings import Fail
 from .._causes import member_of
 from .._client import AsyncTask
+from .._errors import OWNER_DIFFERS, Conflict
 from ..ai._answer.attempt import Turn
 from ..ai._answer.history import entries_of, read_log
 from ..ai._calls import approval_of, calls_by_id, calls_of, closed_call, is_decided
@@ -24,6 +25,7 @@ from ..ai._threads import chat_thread_id
 from ..ai._values import Json, Message
 from ._chat_approvals import answers_in, is_from_graph
 from ._chat_messages import as_messages, messages_in, open_calls_in, result_of
+from ._config import user_of
 from ._saver import HoldfastSaver
 
 EXPIRED = "the approval request has expired"
@@ -81,7 +83,24 @@ class ChatThread:
 
     async def state_at(self, checkpoint_id: str | None = None) -> StateSnapshot:
         """Without an id, the values include the updates of an unfinished step's finished nodes."""
-        return await self._graph.aget_state(self.config_at(checkpoint_id))
+        return await self._graph.aget_state(self._for_any_user(checkpoint_id))
+
+    def _for_any_user(self, checkpoint_id: str | None) -> RunnableConfig:
+        """The session decides who may use the chat. Its thread can still have an earlier user."""
+        config = self.config_at(checkpoint_id)
+        config["configurable"].pop("user_id", None)
+        return config
+
+    async def prepare(self, start: Start) -> tuple[Any, RunnableConfig]:
+        """Returns the graph's arguments. If the chat has a new user, its thread follows."""
+        try:
+            return await self._saver.aprepare(self._task, start.input, start.config)
+        except Conflict as error:
+            user_id = user_of(start.config, self._task.user_id)
+            if error.type != OWNER_DIFFERS or user_id is None:
+                raise
+        await self._saver._fenced_by(self._task).atransfer_thread(self._id, user_id)
+        return await self._saver.aprepare(self._task, start.input, start.config)
 
     async def start_of(self, turn: Turn, input: Json) -> Start:
         messages = [*(entry.message for entry in turn.earlier), turn.base]
@@ -168,5 +187,6 @@ class ChatThread:
     async def _end_step(self, state: StateSnapshot) -> StateSnapshot:
         """Keeps the updates of the finished nodes, if the last answer has ended inside a step."""
         graph = self._graph.copy({"checkpointer": self._saver._fenced_by(self._task)})
-        ended = await graph.aupdate_state(self.config_at(_id_of(state.config)), None, as_node=END)
+        config = self._for_any_user(_id_of(state.config))
+        ended = await graph.aupdate_state(config, None, as_node=END)
         return await self.state_at(_id_of(ended))

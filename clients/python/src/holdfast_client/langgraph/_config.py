@@ -67,24 +67,26 @@ def place_of(config: RunnableConfig) -> Place:
     return Place(ThreadKeys(thread_id), ns or "", checkpoint_id or "")
 
 
-def user_of(config: RunnableConfig) -> str | None:
-    """Returns the graph run's user id, or None.
+def user_of(config: RunnableConfig | None, of_task: str | None = None) -> str | None:
+    """Returns the graph run's user id, or None. `of_task` is for a config that is not yet prepared.
 
     An invalid `user_id` raises no error, because applications may put anything into that key.
     """
     given, attempt = configurable_of(config).get("user_id"), attempt_of(config)
+    if of_task is None and attempt is not None:
+        of_task = attempt.user_id
     if given is None:
-        return None if attempt is None else attempt.user_id
+        return of_task
     try:
         user_id = text_of(given, "user_id")
         check.label(user_id, "user_id")
     except InvalidArgument:
-        if attempt is not None and attempt.user_id is not None:
-            return attempt.user_id
+        if of_task is not None:
+            return of_task
         return safe_id(given) if isinstance(given, str) and given else None
     return user_id
 
 
-def attempt_of(config: RunnableConfig) -> Attempt | None:
+def attempt_of(config: RunnableConfig | None) -> Attempt | None:
     attempt: Attempt | None = configurable_of(config).get(ATTEMPT)
     return attempt

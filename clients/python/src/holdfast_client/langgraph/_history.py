@@ -6,6 +6,7 @@ from langgraph.checkpoint.base import DeltaChannelHistory, PendingWrite
 
 from ._config import Place
 from ._layout import just_after, last_segment_of
+from ._owners import read_own
 from ._pieces import read_pieces
 from ._plans import Plan
 from ._reader import CheckpointRow, Reader, WritesRow, range_of
@@ -16,14 +17,16 @@ FIRST_PAGE_ROWS = 50
 
 
 def read_history(
-    reader: Reader, place: Place, channels: Sequence[str]
+    reader: Reader, place: Place, user_id: str | None, channels: Sequence[str]
 ) -> Plan[dict[str, DeltaChannelHistory]]:
     keys, ns = place.keys, place.ns
     histories = {channel: DeltaChannelHistory(writes=[]) for channel in channels}
     unseeded = set(channels)
     missing: set[str] = set()
     seen: set[str] = set()
-    targets = (yield from read_range(range_of(place))) if channels else []
+    if not channels:
+        return histories
+    _, [targets] = yield from read_own(keys, user_id, [range_of(place)])
     next_id = targets[0].value["parent_id"] if targets else None
 
     while unseeded and next_id is not None:

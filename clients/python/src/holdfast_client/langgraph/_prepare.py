@@ -14,9 +14,11 @@ from langgraph.types import Command
 from .. import AsyncTask, Fail, InvalidArgument, Task
 from .._background.step import enclosing_step
 from ._attempts import NO_TASK, Attempt, interrupt_ids, is_interrupt_id
-from ._config import ATTEMPT, Place, configurable_of, place_of
+from ._config import ATTEMPT, Place, configurable_of, place_of, user_of
 from ._drain import Drain
+from ._endings import EndingCheck
 from ._layout import RunRecord, ThreadKeys, last_segment_of
+from ._owners import read_own
 from ._pieces import read_pieces
 from ._plans import Plan
 from ._reader import Reader, WritesRow, range_of
@@ -115,7 +117,7 @@ def _config_of(task: Task | AsyncTask, attempt: Attempt, given: RunnableConfig) 
     configurable = {**configurable_of(given), ATTEMPT: attempt}
     if configurable.get("user_id") is None and task.user_id is not None:
         configurable["user_id"] = task.user_id
-    own: list[BaseCallbackHandler] = [attempt.breakpoints]
+    own: list[BaseCallbackHandler] = [attempt.breakpoints, EndingCheck()]
     if enclosing_step(task._run) is None:  # Inside a step, the graph's stop would fail the step.
         own.append(Drain(task._run))
     merged = merge_configs({"callbacks": given.get("callbacks")}, {"callbacks": own})
@@ -135,14 +137,14 @@ def prepare(
         raise InvalidArgument("task", f"must be in the saver's namespace, {namespace}")
     place = place_of(config)
     keys, writer = place.keys, _writer_of(task)
-    newest, runs, last, stops = yield from read_ranges(
-        [
-            range_of(Place(keys, "", "")),
-            only(keys.run(writer), PAGE_BYTES),
-            only(keys.last_run),
-            only(keys.breakpoint(writer)),
-        ]
-    )
+    ranges = [
+        range_of(Place(keys, "", "")),
+        only(keys.run(writer), PAGE_BYTES),
+        only(keys.last_run),
+        only(keys.breakpoint(writer)),
+    ]
+    user_id = user_of(config, task.user_id)
+    _, (newest, runs, last, stops) = yield from read_own(keys, user_id, ranges)
     if runs and last and not _is_same_task(writer, last[0].value["writer"]):
         problem = "a later task has continued the thread; to repeat this input, create a new task"
         raise Fail(problem, retry=False)

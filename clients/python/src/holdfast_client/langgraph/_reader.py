@@ -10,6 +10,7 @@ from langgraph.checkpoint.serde.base import SerializerProtocol
 from ._cache import Cache
 from ._config import Place
 from ._layout import Bytes, CheckpointRecord, ThreadKeys, Value, WritesRecord, last_segment_of
+from ._owners import read_own
 from ._pieces import Chained, MissingPieces, Pieces, read_pieces
 from ._plans import Plan
 from ._requests import PAGE_BYTES, Range, Row, only, read_range, read_ranges
@@ -57,13 +58,12 @@ class Reader:
     serde: SerializerProtocol
     keys: ThreadKeys
 
-    def load_at(self, place: Place, cache: Cache) -> Plan[Loaded | None]:
+    def load_at(self, place: Place, user_id: str | None, cache: Cache) -> Plan[Loaded | None]:
         """Loads one checkpoint, in one request if it is the last one that the cache has seen."""
         keys, ns = self.keys, place.ns
         guess = (not place.checkpoint_id and cache.parts.get(keys.checkpoints(ns))) or []
-        ranges = [range_of(place), only(keys.entry), *_ranges_of(guess)]
-        rows, entries, *found = yield from read_ranges(ranges)
-        cache.users.set(keys.entry, (entries[0].user_id if entries else None) or "")
+        ranges = [range_of(place), *_ranges_of(guess)]
+        _, (rows, *found) = yield from read_own(keys, user_id, ranges, cache)
         if not rows:
             return None
         parts = self._part_keys(rows[0])

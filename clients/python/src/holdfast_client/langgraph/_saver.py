@@ -19,10 +19,11 @@ from langgraph.checkpoint.serde.base import SerializerProtocol
 from .. import AsyncHoldfast, AsyncTask, Holdfast, InvalidArgument, Task
 from .. import _checks as check
 from ._cache import Cache
-from ._config import attempt_of, place_of, text_of, thread_id_of
+from ._config import attempt_of, place_of, text_of, thread_id_of, user_of
 from ._history import read_history
 from ._layout import ThreadKeys
 from ._limiter import Limiter
+from ._owners import transfer_thread
 from ._plans import Plan, aiterate, arun, iterate, run
 from ._prepare import prepare
 from ._reader import Reader
@@ -182,6 +183,15 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
         keys = ThreadKeys(text_of(thread_id, "thread_id"))
         await arun(self._async_hf, delete_thread(self._cache, keys))
 
+    def transfer_thread(self, thread_id: str, user_id: str) -> None:
+        """Gives the thread to another user. It must not run meanwhile. Safe to repeat."""
+        keys = ThreadKeys(text_of(thread_id, "thread_id"))
+        run(self._hf, transfer_thread(self._cache, keys, user_id))
+
+    async def atransfer_thread(self, thread_id: str, user_id: str) -> None:
+        keys = ThreadKeys(text_of(thread_id, "thread_id"))
+        await arun(self._async_hf, transfer_thread(self._cache, keys, user_id))
+
     def delete_idle(self, idle_ms: float) -> int:
         """Deletes the threads without a new checkpoint for `idle_ms`, and returns their number."""
         return run(self._hf, delete_idle(self._cache, idle_ms))
@@ -213,11 +223,12 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
         self, config: RunnableConfig, channels: Sequence[str]
     ) -> Plan[dict[str, DeltaChannelHistory]]:
         place = place_of(config)
-        return read_history(Reader(self.serde, place.keys), place, channels)
+        return read_history(Reader(self.serde, place.keys), place, user_of(config), channels)
 
     def _load(self, config: RunnableConfig) -> Plan[CheckpointTuple | None]:
         place, attempt = place_of(config), attempt_of(config)
-        loaded = yield from Reader(self.serde, place.keys).load_at(place, self._cache)
+        reader = Reader(self.serde, place.keys)
+        loaded = yield from reader.load_at(place, user_of(config), self._cache)
         if loaded is None:
             return None
         if attempt is None:

@@ -8,9 +8,10 @@ from langgraph.checkpoint.base import CheckpointTuple
 from langgraph.checkpoint.serde.base import SerializerProtocol
 
 from .. import InvalidArgument
-from ._config import member_of
+from ._config import member_of, user_of
 from ._filter import member_at
 from ._layout import THREADS, ThreadKeys, last_segment_of
+from ._owners import is_foreign, read_own
 from ._plans import Found, Listing, Plan
 from ._reader import CheckpointRow, Reader
 from ._requests import Range
@@ -32,6 +33,7 @@ class Selection:
             raise InvalidArgument("limit", "must be an integer")
         self._serde = serde
         self._thread_id = member_of(config, "thread_id")
+        self._user_id = user_of(config)
         self._ns = member_of(config, "checkpoint_ns")
         self._id = member_of(config, "checkpoint_id")
         self._before_id = member_of(before, "checkpoint_id")
@@ -41,12 +43,16 @@ class Selection:
     def listing(self) -> Listing[CheckpointTuple]:
         """Yields checkpoints, grouped by thread and then by namespace, newest first."""
         if self._thread_id is not None:
-            yield from self._of_thread(ThreadKeys(self._thread_id))
+            keys = ThreadKeys(self._thread_id)
+            if self._user_id is not None:
+                yield from read_own(keys, self._user_id, [])
+            yield from self._of_thread(keys)
             return
         entries = Range(THREADS)
         while self._left > 0 and not entries.is_read:
             for entry in (yield from entries.next_page()):
-                yield from self._of_thread(ThreadKeys(entry.value["thread_id"]))
+                if not is_foreign(entry.user_id, self._user_id):
+                    yield from self._of_thread(ThreadKeys(entry.value["thread_id"]))
 
     def _at_most(self, count: int) -> int:
         return int(min(self._left, count))

@@ -19,9 +19,10 @@ from ._breakpoints import UNSEEN
 from ._cache import Cache
 from ._config import Place, attempt_of, place_of, text_of, user_of
 from ._layout import CheckpointRecord, Value, WritesRecord, segment_of
+from ._owners import is_foreign, read_own
 from ._pieces import SMALL_RECORD, SMALL_VALUE, Chained, cut
 from ._plans import Plan, Write
-from ._requests import only, read_range, write_all
+from ._requests import write_all
 
 Dump = tuple[str, bytes]
 
@@ -160,10 +161,12 @@ class Writer:
         if not last:
             return
         entry = self._keys.entry
-        user_id = self._user_id or self._cache.users.get(entry)
-        if user_id is None:
-            rows = yield from read_range(only(entry))
-            user_id = rows[0].user_id if rows else None
+        # LangGraph loads a thread before it writes, so the cache has the owner. A refusal never
+        # rests on the cache.
+        owner = self._cache.users.get(entry)
+        if owner is None or is_foreign(owner, self._user_id):
+            owner, _ = yield from read_own(self._keys, self._user_id, [])
+        user_id = self._user_id or owner
         self._cache.users.set(entry, user_id or "")
         unstored = [] if self._attempt is None else self._attempt.unstored
         yield from write_all(user_id or None, [*unstored, *first], last)
