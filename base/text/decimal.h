@@ -1,5 +1,5 @@
-/* Unsigned decimal numbers. Unlike strtoull(), these functions accept no blank and no sign, and need
- * no terminating NUL. They set *@number only on success. */
+/* Unsigned decimal numbers. Unlike strtoull(), these functions accept no blank and no sign, and
+ * need no terminating NUL. They set *@number only on success. */
 #ifndef HOLDFAST_BASE_DECIMAL_H
 #define HOLDFAST_BASE_DECIMAL_H
 

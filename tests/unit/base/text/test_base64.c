@@ -56,10 +56,9 @@ static void expect_refused(enum base64_alphabet alphabet, const char *const *tex
 
 static void other_spellings_are_refused(void **state)
 {
-    static const char *const never[] = {"Z",     "=",        "====",     "Z===",  "Zg=",
-                                        "Zg===", "Zh==",     "Zh",       "Zm9=",  "Zg==Zg==",
-                                        " Zm9v", "    Zm9v", "Zm9v\r\n", "Zm\n9", "Zm9\xff",
-                                        NULL};
+    static const char *const never[] = {
+        "Z",    "=",        "====",  "Z===",     "Zg=",      "Zg===", "Zh==",    "Zh",
+        "Zm9=", "Zg==Zg==", " Zm9v", "    Zm9v", "Zm9v\r\n", "Zm\n9", "Zm9\xff", NULL};
     static const char *const not_standard[] = {"Zg", "Zm8", "-_8=", NULL};
     static const char *const not_in_urls[] = {"Zg==", "Zm8=", "+/8", NULL};
 

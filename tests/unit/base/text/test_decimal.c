@@ -10,9 +10,17 @@
 
 static void only_digits_within_64_bits_are_a_number(void **state)
 {
-    static const char *const bad[] = {
-        "", " 1", "1 ", "+1", "-1", "/", ":", "0x1", "1e3", "18446744073709551616",
-        "99999999999999999999"};
+    static const char *const bad[] = {"",
+                                      " 1",
+                                      "1 ",
+                                      "+1",
+                                      "-1",
+                                      "/",
+                                      ":",
+                                      "0x1",
+                                      "1e3",
+                                      "18446744073709551616",
+                                      "99999999999999999999"};
     uint64_t number = 7;
 
     (void)state;
