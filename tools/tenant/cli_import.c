@@ -17,9 +17,9 @@ static enum cli_exit check_target(struct importer *importer, struct import_targe
 }
 
 /* Called when an export of the namespace @ns is imported under another name. Fails if the file may
- * hold data of users who have since been erased from @ns. Without --paused, warns that the file's
- * tasks and schedules will run in both namespaces. */
-static enum cli_exit check_copy(const struct importer *importer, const struct export_file *file,
+ * hold data of users who have since been erased from @ns. Pauses the copy if the file's tasks and
+ * schedules would otherwise run in both namespaces. */
+static enum cli_exit check_copy(struct importer *importer, const struct export_file *file,
                                 const char *ns)
 {
     struct import_target source;
@@ -28,18 +28,15 @@ static enum cli_exit check_copy(const struct importer *importer, const struct ex
     if (code != CLI_OK || !source.exists) {
         return code;
     }
-    code = import_target_check_erasures(importer->cli, ns, file->header.time_ms, &file->check.users,
-                                        false);
-    if (code == CLI_OK && !importer->is_paused &&
+    if (source.mode != NAMESPACE_READ_ONLY &&
         file->check.counts[IMPORT_SCHEDULE] + file->check.counts[IMPORT_TASK] > 0) {
-        cli_warn("the schedules and tasks of \"%s\" will also run in this copy; to prevent that, "
-                 "import it with --replace --paused",
-                 ns);
+        importer->is_paused = true;
     }
-    return code;
+    return import_target_check_erasures(importer->cli, ns, file->header.time_ms, &file->check.users,
+                                        false);
 }
 
-static enum cli_exit check_source(const struct importer *importer, const struct export_file *file)
+static enum cli_exit check_source(struct importer *importer, const struct export_file *file)
 {
     struct buffer name = BUFFER_EMPTY;
     enum cli_exit code;
@@ -131,6 +128,9 @@ const struct cli_command cli_import_commands[] = {
                 "\n"
                 "--replace deletes the current contents of the namespace. Only a restore can undo "
                 "that.\n"
+                "\n"
+                "If the file's tasks and schedules also run in the exported namespace of this "
+                "cluster, the copy is paused, as with --paused.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast namespace import shop shop.jsonl.zst\n"

@@ -282,7 +282,9 @@ def test_export_and_import_keep_every_field(filled, tmp_path):
     copy = Namespace(filled.url)
 
     filled.cli("namespace", "export", filled.name, tmp_path / "export.jsonl")
+    filled.cli("namespace", "patch", filled.name, "--mode=read-only")  # Or the copy is paused.
     copy.cli("namespace", "import", copy.name, tmp_path / "export.jsonl")
+    filled.cli("namespace", "patch", filled.name, "--mode=open")
 
     for kind in KINDS:
         assert_has(copy.read(kind), request_of(kind))

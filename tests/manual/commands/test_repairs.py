@@ -123,13 +123,21 @@ def test_imported_sessions_are_listed_by_their_times(sh, query):
     assert order()[0] == "1971"
 
 
-def test_a_copy_can_be_paused(sh):
-    sh.run("holdfast schedule create c @yearly a; holdfast namespace export $N f")
-    sh.follow(
-        "will also run in this copy",
-        "holdfast namespace import $N-2 f",
-        "again --replace --paused; N=$N-2 api GET schedules/c | jq -e .paused",
-    )
+@pytest.mark.parametrize(
+    ("change", "flags", "is_paused"),
+    [
+        ("true", "", True),
+        ("holdfast namespace patch $N --mode read-only", "", False),
+        ("holdfast namespace patch $N --mode read-only", "--paused", True),
+        ("holdfast namespace delete $N", "", False),
+    ],
+)
+def test_a_copy_is_paused_if_its_source_runs(sh, change, flags, is_paused):
+    sh.run("holdfast schedule create c @yearly a; holdfast task create a")
+    sh.run(f"holdfast namespace export $N f; {change}")
+    assert ("are paused" in sh.run(f"holdfast namespace import $N-2 f {flags}")) == is_paused
+    assert sh.json("N=$N-2 api GET schedules/c")["paused"] == is_paused
+    assert (sh.json("N=$N-2 api GET agents/a")["paused_until"] is not None) == is_paused
 
 
 @pytest.mark.parametrize("command", ["import $N f --replace", "restore $N f --replace --yes"])
