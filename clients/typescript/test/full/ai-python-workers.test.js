@@ -210,6 +210,7 @@ for (const [service, events] of Object.entries({ openai: 23, anthropic: 23, goog
     const { url, lengths, requests } = await startService(t, service)
     lengths.push({ openai: 8, anthropic: 7, google: 2 }[service])
     const page = await (await PythonApp.start(t, { service, url })).open(['hello'])
+    await until(() => page.finished.some(({ isAbort }) => !isAbort)) // The first attempt's draft has the same text.
     await page.endsWith(hf, ['hello', 'Fine.'])
     assert.equal(requests.length, 2)
   })
