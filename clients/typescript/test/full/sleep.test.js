@@ -46,8 +46,8 @@ async function chat() {
   }
   await api('login', { name: 'ann', password: 'password of ann' })
   const { endpoints, namespace, token } = await api('me')
-  const { id } = await api('chats', { text: 'Hello' })
-  await api(`chats/${id}/ask`, { text: 'Hello' })
+  const { id } = await api('chats', { id: example.hf.newId(), text: 'Hello' })
+  await api(`chats/${id}/ask`, { id: example.hf.newId(), text: 'Hello' })
   const hf = new Holdfast({ endpoints, namespace, token })
   await until(async () => (await hf.sessions.events(id).toArray()).at(-1).type === 'answer')
 }

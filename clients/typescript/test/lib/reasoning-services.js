@@ -94,6 +94,7 @@ const anthropic = {
 }
 
 const SIGNATURE = btoa('signed') // Google's SDK for Python decodes it.
+const SIGNATURES = [SIGNATURE, 'signed'] // The chats in tests/golden/clients have the second.
 
 const google = {
   turnOf({ contents }) {
@@ -105,7 +106,7 @@ const google = {
     for (const [i, { parts }] of contents.entries()) {
       const call = parts.find(({ functionCall }) => functionCall)
       if (parts.length === 0) return 'a message is empty'
-      if (call && call.thoughtSignature !== SIGNATURE) return 'a function call lacks its signature'
+      if (call && !SIGNATURES.includes(call.thoughtSignature)) return 'a function call lacks its signature'
       if (call && !contents[i + 1]?.parts[0].functionResponse) return 'a function call lacks its response'
     }
     return undefined
