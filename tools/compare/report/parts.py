@@ -20,6 +20,7 @@ PARTS = {
     "overload": f"{COMPARE} overload",
     "bursts": f"{COMPARE} answers",
     "steady": f"{COMPARE} answers --answers 1000 --seconds 8 --parts node,redis",
+    "chats": f"{COMPARE} chats",
     "workers": f"{COMPARE} workers --rounds 5",
     "steps": f"{COMPARE} steps --rounds 5 --tasks 1000",
     "search": f"{COMPARE} search --parts stores",

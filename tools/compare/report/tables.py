@@ -132,6 +132,22 @@ def answers(bursts: Output, steady: Output) -> Rows:
         yield title, system, *times, cpu, table.cell("peak memory: servers", system)
 
 
+@from_parts("chats")
+def chats(output: Output) -> Rows:
+    stacks = "TypeScript, AI SDK", "Python, Pydantic AI", "Python, LangGraph"
+    yield "1000 answers streaming, three rounds", *stacks
+    for title, row, places in (
+        ("first token, ms", "first token, median", 0),
+        ("its p99, ms", "first token, p99", 0),
+        ("CPU time per answer in the route, ms", "route, ms", 1),
+        ("in the worker, ms", "worker, ms", 1),
+        ("in the three nodes, ms", "CPU time per answer: nodes", 1),
+        ("in the framework without Holdfast, ms", "the framework", 1),
+        ("the worker's memory, MiB", "worker, MiB", 0),
+    ):
+        yield title, *(output.cell(row, stack, places) for stack in stacks)
+
+
 @from_parts("turns")
 def turns(output: Output) -> Rows:
     title = f"64 clients, {output.cell('Holdfast', 'events before')} events already stored"

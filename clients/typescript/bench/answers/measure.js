@@ -6,12 +6,12 @@
 import assert from 'node:assert/strict'
 import { fork, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
 import { json } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 import { Holdfast } from '../../dist/esm/node.js'
 import { now } from '../clock.js'
+import { anonymousMib, cpuMs, quantile, sum } from '../processes.js'
 import { TOKEN_MS } from './model.js'
 
 const TOKENS = 400
@@ -20,7 +20,6 @@ const ARRIVAL_MS = Number(process.env.ARRIVAL_MS)
 const FOLLOW = process.env.HEARTBEAT_MS ? { heartbeat_ms: Number(process.env.HEARTBEAT_MS) } : {}
 const GROUP_SIZE = 25
 const PATIENCE_MS = 300_000
-const CLOCK_TICK_MS = 10 // Of /proc.
 
 const [system, address, streamUrls, serverPids, count, program, ...programArguments] = process.argv.slice(2)
 let failures = 0
@@ -36,11 +35,6 @@ const worker = spawn(program, [...programArguments, address, count], { stdio: ['
 const asker = fork(new URL('asker.js', import.meta.url), [system, address])
 const processes = [serverPids.split(','), [worker.pid], [process.pid, asker.pid]]
 
-const sum = (values) => values.reduce((total, value) => total + value, 0)
-const quantile = (values, share) => Float64Array.from(values).sort()[Math.floor(share * values.length)]
-const statOf = (pid) => readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1).split(' ')
-const cpuMs = (pid) => CLOCK_TICK_MS * sum(statOf(pid).slice(11, 13).map(Number))
-const anonymousMib = (pid) => /RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1] / 1024
 /** For the servers, the worker, and the followers with the asker. */
 const sample = (read) => processes.map((pids) => sum(pids.map(read)))
 
