@@ -12,7 +12,7 @@ from .cgroups import Group, Unavailable
 from .holdfast import Holdfast
 from .model import COLD_CLIENTS, Job, Machine, Model
 from .postgres import Postgres
-from .programs import Failed
+from .programs import Failed, run
 from .table import Table, say
 from .volume import Volume, make_mounts_private
 
@@ -128,8 +128,9 @@ def compare_aged_sizes(model: Model, options: argparse.Namespace) -> None:
         node = Holdfast(model, size_bytes, is_aged=True)
         size_gb = node.state_bytes / 1e9
         table.add(column, {"aged state, GB": size_gb})
-        for name, run in [("full backup", node.backup), ("restore", node.restore)] * model.rounds:
-            job = run()
+        jobs = [("full backup", node.backup), ("restore", node.restore)]
+        for name, measure in jobs * model.rounds:
+            job = measure()
             figures = {
                 f"{name}, s per GB": job.seconds / size_gb,
                 f"{name}, peak anonymous memory, MiB": job.peak_anonymous_bytes / 2**20,
@@ -232,10 +233,16 @@ def parse_arguments() -> argparse.Namespace:
 def create_machines(options: argparse.Namespace, stack: ExitStack) -> list[Machine]:
     make_mounts_private()
     options.work.chmod(0o711)  # Lets the user postgres reach its directory.
+    directory = options.work
+    if {"steady", "pull"} & {*options.parts.split(",")}:
+        # Otherwise a read of an image can wait for 400 ms behind the writeback of the real disk.
+        (directory := options.work / "memory").mkdir()
+        run(["mount", "-t", "tmpfs", "-o", "size=80%,mode=711", "tmpfs", directory])
+        stack.callback(run, ["umount", directory])
     machines = []
     for name in "first", "second", "third":
         group = stack.enter_context(closing(Group(name, options.memory[0])))
-        volume = Volume(options.build, options.work / name, 9 * options.size + SPARE_VOLUME_BYTES)
+        volume = Volume(options.build, directory / name, 9 * options.size + SPARE_VOLUME_BYTES)
         stack.callback(volume.close)
         machines.append(Machine(volume, group))
     return machines
