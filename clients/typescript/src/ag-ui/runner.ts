@@ -6,6 +6,7 @@ import * as is from '../arguments.js'
 import { CHAT_OPTIONS, settingsOf, type RouteSettings } from '../chat/options.js'
 import { Refusal } from '../chat/requests.js'
 import type { Client } from '../client.js'
+import { InvalidArgument } from '../errors.js'
 import { follow, withErrors } from './follow.js'
 import type { Event } from './snapshots.js'
 import { Thread, inputIn, userIdOf } from './thread.js'
@@ -21,7 +22,14 @@ export interface RunRequest extends ThreadRequest {
   input: RunAgentInput
 }
 
-export type RunnerOptions = Pick<RouteSettings<RunRequest>, 'session' | 'task'>
+export interface RunnerOptions extends Pick<RouteSettings<RunRequest>, 'session' | 'task'> {
+  /** Accept requests without a user. They share their threads with every visitor who knows a thread's id. */
+  anonymous?: boolean
+}
+
+const NO_USER =
+  'names no user, so every visitor could read this thread: give CopilotRuntime the option identifyUser. ' +
+  'If the application has no users, give HoldfastRunner the option anonymous: true'
 
 const isDenial = (error: unknown): boolean => error instanceof Refusal && error.status === 403
 
@@ -36,7 +44,7 @@ export class HoldfastRunner {
 
   constructor(hf: Client, options: RunnerOptions = {}) {
     is.client(hf, 'hf')
-    is.object(CHAT_OPTIONS)(options, 'options')
+    is.object({ ...CHAT_OPTIONS, anonymous: is.boolean })(options, 'options')
     this.#hf = hf
     this.#options = { ...options }
   }
@@ -77,6 +85,7 @@ export class HoldfastRunner {
   }
 
   #thread(request: ThreadRequest, agent_id = ''): Thread {
+    if (!request.ownerId && !this.#options.anonymous) throw new InvalidArgument('request.ownerId', NO_USER)
     const context = { request: request as RunRequest, user_id: userIdOf(request.ownerId), chat_id: request.threadId }
     return new Thread(this.#hf, context.chat_id, context.user_id, settingsOf({ ...this.#options, agent_id }, context))
   }

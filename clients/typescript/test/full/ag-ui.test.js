@@ -277,11 +277,28 @@ test('threads are listed, renamed, deleted during a run, and erased with their u
   assert.deepEqual([await titles(), await app.hf.tasks.list().toArray()], [[], []])
 })
 
+test('the runner refuses every request without a user by default', async (t) => {
+  const app = await App.start(t, cluster)
+  const runner = new HoldfastRunner(app.hf)
+  const agent = new HttpAgent({ agentId: 'assistant', url: app.url })
+  const refusal = { name: 'InvalidArgument', message: /names no user.*identifyUser.*anonymous: true/ }
+  for (const ownerId of ['', undefined]) {
+    const request = { threadId: 'chat', ownerId }
+    assert.throws(() => runner.run({ ...request, agent, input: inputOf('A') }), refusal)
+    assert.throws(() => runner.connect(request), refusal)
+    await assert.rejects(runner.isRunning(request), refusal)
+    await assert.rejects(runner.stop(request), refusal)
+    await assert.rejects(runner.isThreadAccessible('chat', request), refusal)
+  }
+  assert.deepEqual(await app.hf.sessions.list().toArray(), [])
+})
+
 test('the runner honors ownerId and runId, and reports middleware once', async (t) => {
   const app = await App.start(t, cluster)
   const reports = []
   const runner = new HoldfastRunner(
     cluster.client({ namespace: app.hf.namespace, onError: (error) => reports.push(error.message) }),
+    { anonymous: true },
   )
   const agent = new HttpAgent({ agentId: 'assistant', url: app.url })
   const run = (request, input) => lastValueFrom(runner.run({ agent, input, ...request }).pipe(toArray()))

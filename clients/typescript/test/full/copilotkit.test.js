@@ -138,6 +138,24 @@ describe('CopilotKit', { skip: needsNode(20) }, () => {
     })
   })
 
+  test('without identifyUser, it stores a thread only if the runner accepts anonymous visitors', async (t) => {
+    const hf = await emptyClient(cluster)
+    const agent = await serve(t, uvicorn('agent', '.'))
+    start(t, worker(agent.url), hf)
+    const withoutLogin = FILES['server.mjs'].replace(/^ *identifyUser.*/m, '')
+    const serveCode = (code) => serve(t, (port) => node(code.replace('3000', port)), hf)
+    const pageOf = ({ url }) => new Page({ threadId: 'chat', url: `${url}/api/agent/assistant/run` })
+    const users = async () => (await hf.sessions.list().toArray()).map(({ user_id }) => user_id)
+
+    const refusing = await serveCode(withoutLogin)
+    await assert.rejects(pageOf(refusing).ask('pay'), /500/)
+    await until(() => refusing.output.includes('give CopilotRuntime the option identifyUser'))
+    assert.deepEqual(await users(), [])
+
+    await pageOf(await serveCode(withoutLogin.replace('new Holdfast()', '$&, { anonymous: true }'))).ask('pay')
+    assert.deepEqual(await users(), ['@anonymous'])
+  })
+
   test('the runner and the worker fit its types', async () => {
     const runner = `
       import type { AgentRunner } from '@copilotkit/runtime/v2'
