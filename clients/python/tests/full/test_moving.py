@@ -69,6 +69,10 @@ def test_an_interrupted_copy_continues(cluster, hf, source, monkeypatch, capsys)
     erase(hf, "ada")
     assert len(content_of(target)) == 4
 
+    with pytest.raises(SystemExit, match="already copied: the item copied/memories exists"):
+        run_program("__main__")
+    assert len(content_of(target)) == 4
+
 
 def test_a_second_run_embeds_only_changes_and_a_full_result_is_an_error(hf):
     texts = []

@@ -22,11 +22,18 @@ const { RedisStore } = await load('connect-redis')
 const cluster = skip || (await Cluster.start({ size: 1 }))
 
 const HOUR_MS = 3_600_000
-const itemsOf = (hf) => hf.items.list({ limit: 500 }).toArray()
+const itemsOf = async (hf) =>
+  (await hf.items.list({ limit: 500 }).toArray()).filter(({ key }) => !key.startsWith('copied/'))
 
 function run(code, hf, variables) {
   const env = { ...process.env, ...variables, HOLDFAST_ENDPOINTS: cluster.endpoints, HOLDFAST_NAMESPACE: hf.namespace }
   return outcomeOf(spawn(process.execPath, ['--input-type=module', '--eval', code], { cwd: PACKAGE, env }))
+}
+
+async function assertRefused(running, marker) {
+  const { status, output } = await running
+  assert.equal(status, 1)
+  assert.ok(output.includes(`already copied: the item ${marker} exists`), output)
 }
 
 /** Code that kills the program when 20 calls of this object's `put` have returned. */
@@ -59,6 +66,9 @@ test('an interrupted and repeated copy has all memories of a PostgresStore', asy
     new Map((await store.search(['users'], { limit: 500 })).map((it) => [`${it.namespace} ${it.key}`, it.value]))
   assert.deepEqual(await contentOf(new HoldfastStore(hf)), await contentOf(source))
   await erase(hf, 'ada')
+  assert.deepEqual(await itemsOf(hf), [])
+
+  await assertRefused(run(program, hf, { DATABASE_URL }), 'copied/memories')
   assert.deepEqual(await itemsOf(hf), [])
 })
 
@@ -120,4 +130,10 @@ test('users of connect-redis stay signed in after an interrupted and repeated co
   for (const [name, { cookie }] of Object.entries(users)) {
     assert.equal(await (await fetch(`${newSite}/me`, { headers: { cookie } })).text(), name)
   }
+
+  await promisify(target.clear).call(target)
+  await assertRefused(run(program, hf, { REDIS_URL }), 'copied/sessions')
+  assert.deepEqual(await itemsOf(hf), [])
+  await hf.items.delete('copied/sessions')
+  assert.deepEqual(await run(program, hf, { REDIS_URL }), { status: 0, output: '250 sessions\n' })
 })
