@@ -11,7 +11,7 @@ from langchain_core.messages import AIMessageChunk, BaseMessage, RemoveMessage, 
 from langchain_core.runnables import RunnableConfig
 from langchain_openai import ChatOpenAI
 from langgraph.graph import START, MessagesState, StateGraph
-from openai import APIConnectionError, APIStatusError
+from openai import APIConnectionError, APIError, APIStatusError
 from pydantic import SecretStr
 
 from holdfast_client import AsyncHoldfast, AsyncTask, DraftWriter, Fail, flag_outage
@@ -58,6 +58,8 @@ async def ask(model: BaseChatModel, messages: list[BaseMessage]) -> BaseMessage:
         raise Fail(f"the model's server returned status {status}", retry=retry) from error
     except APIConnectionError as error:
         raise Fail("the model's server cannot be reached") from error
+    except APIError as error:
+        raise Fail("the model has reported an error") from error
     except Exception as error:
         raise Fail("the model has not finished its answer") from error
 

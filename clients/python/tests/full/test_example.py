@@ -329,9 +329,9 @@ def error_event(type):
         (b"", TaskError("Fail", "the model has not finished its answer")),
         (
             error_event("invalid_request_error"),
-            TaskError("Fail", "the model has not finished its answer"),
+            TaskError("Fail", "the model has reported an error"),
         ),
-        (error_event("server_error"), TaskError("outage", "the model has not finished its answer")),
+        (error_event("server_error"), TaskError("outage", "the model has reported an error")),
     ],
 )
 def test_a_stream_that_ends_early_is_tried_again(example, model, ending, error):
