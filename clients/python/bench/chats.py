@@ -69,7 +69,7 @@ def with_langgraph(hf: AsyncHoldfast) -> Stack:
             self, messages: list[BaseMessage], *_: Any, **__: Any
         ) -> AsyncIterator[ChatGenerationChunk]:
             async for token in tokens_for(messages[-1].text):
-                yield ChatGenerationChunk(message=AIMessageChunk(token))
+                yield ChatGenerationChunk(message=AIMessageChunk(content=token))
 
     model = Counter(messages=iter(()))
     graph, plain = create_agent(model, checkpointer=HoldfastSaver(hf)), create_agent(model)
