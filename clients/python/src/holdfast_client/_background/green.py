@@ -33,11 +33,15 @@ def keep_hub_alive(future: Future[Any]) -> None:
 
 class _Greenlets(Executor):
     def submit(self, function: Callable[..., Any], /, *values: Any, **named: Any) -> Future[Any]:
+        # If the greenlet completed the future itself, asyncio would not wake the sleeping loop,
+        # because both are in one native thread.
+        in_loop = asyncio.get_running_loop().call_soon_threadsafe
+
         def run() -> None:
             try:
-                future.set_result(function(*values, **named))
+                in_loop(future.set_result, function(*values, **named))
             except Exception as error:
-                future.set_exception(error)
+                in_loop(future.set_exception, error)
 
         future: Future[Any] = Future()
         future.set_running_or_notify_cancel()
