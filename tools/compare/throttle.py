@@ -20,7 +20,7 @@ SAVED_S = 0.2  # A process may save up its unused CPU share for at most this lon
 
 class Process:
     def __init__(self, pid: int, share: float) -> None:
-        self._descriptor = os.pidfd_open(pid)  # Unlike a pid, a pidfd is never reused.
+        self._pid = pid  # If the process ends, limit() raises long before its pid is reused.
         self._clock = (~pid << 3) | 2  # The process's CPU clock id, as in clock_getcpuclockid().
         self._share = share
         self._credit = 0.0
@@ -39,11 +39,11 @@ class Process:
             self.resume()
         elif not self._is_stopped:
             self._is_stopped = True
-            signal.pidfd_send_signal(self._descriptor, signal.SIGSTOP)
+            os.kill(self._pid, signal.SIGSTOP)
 
     def resume(self) -> None:
         if self._is_stopped:
-            signal.pidfd_send_signal(self._descriptor, signal.SIGCONT)
+            os.kill(self._pid, signal.SIGCONT)
             self._is_stopped = False
 
     def used_share(self) -> float:
