@@ -29,22 +29,11 @@ export function toBase64(bytes: Uint8Array): string {
   return text
 }
 
-// Node 18's own atob() takes seconds for a large item.
-const DIGITS = new Uint8Array(128)
-for (const [value, digit] of [...'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'].entries()) {
-  DIGITS[digit.charCodeAt(0)] = value
-}
-
+// Expo has no Uint8Array.fromBase64().
 export function fromBase64(text: string): Uint8Array {
-  const padding = text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0
-  const bytes = new Uint8Array(Math.floor(((text.length - padding) * 3) / 4))
-  const digit = (i: number): number => DIGITS[text.charCodeAt(i)] ?? 0
-  for (let i = 0, at = 0; i < text.length; i += 4, at += 3) {
-    const group = (digit(i) << 18) | (digit(i + 1) << 12) | (digit(i + 2) << 6) | digit(i + 3)
-    bytes[at] = group >> 16
-    bytes[at + 1] = group >> 8 // A typed array ignores writes past its end.
-    bytes[at + 2] = group
-  }
+  const decoded = atob(text)
+  const bytes = new Uint8Array(decoded.length)
+  for (let i = 0; i < decoded.length; i++) bytes[i] = decoded.charCodeAt(i)
   return bytes
 }
 
