@@ -453,7 +453,6 @@ static void who_waits_is_told_at_once_and_others_a_little_later(void **state)
     assert_int_equal(f->told[THIRD], index);
 
     /* An entry tells it, too: then nothing is left to tell but that entry's own commit. */
-    before = index;
     index = commit_one(f);
     assert_true(seam_announce_commit(f->seam, 2000));
     assert_int_equal(commit_one(f), index + 1);
