@@ -2,9 +2,9 @@
 # How "tools/dev test --full=coverage" finds the executed lines. Sourced by tools/run-tests, not run.
 # shellcheck disable=SC2154 # That script sets the variables.
 
-# Use single-byte counters (LLVM 19 or later), which only record whether code has run. Ordinary counters would need
+# Use single-byte counters, which only record whether code has run. Ordinary counters would need
 # atomic increments, because processes share them. That would make the tests about eight times slower.
-llvm=19
+llvm=22
 
 # Tests start nodes as other users and with an empty environment, so the path of a world-writable directory is compiled
 # into the programs. With %c, the counters are memory-mapped to their file, and survive SIGKILL.
@@ -13,7 +13,7 @@ profiles=${TMPDIR:-/tmp}/holdfast-profiles-$(id -u)-$(cksum <<<"$top" | cut -d '
 configure_coverage() {
     local counting="-fprofile-instr-generate=$profiles/%m%c.profraw -fcoverage-mapping"
     counting+=' -mllvm -runtime-counter-relocation -mllvm -enable-single-byte-coverage'
-    configure "$main" "${clang[@]/%clang/clang-$llvm}" --disable-werror \
+    configure "$main" "${clang[@]}" --disable-werror \
         "CFLAGS=-O1 -gline-tables-only $counting -Wno-unused-command-line-argument" \
         'TEST_CFLAGS=-O0 -fno-profile-instr-generate -fno-coverage-mapping'
 }

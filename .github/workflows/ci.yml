@@ -35,15 +35,16 @@ jobs:
       XDG_CACHE_HOME: /var/cache/tests
       CCACHE_DIR: /var/cache/tests/ccache
       CCACHE_MAXSIZE: 500M
+      CC: clang-22
     container:
       image: debian:bookworm
       # The suites create namespaces, mounts and containers. Killed processes need an init that reaps them.
       options: --privileged --init --shm-size 2g
     steps:
-      - name: Install Git
+      - name: Install Git and the compiler
         run: |
           apt-get update -q
-          apt-get install -q -y --no-install-recommends ca-certificates git
+          apt-get install -q -y --no-install-recommends ca-certificates clang-22 git
           git config --system --add safe.directory '*'
       - uses: actions/checkout@v5
         with:
@@ -53,6 +54,10 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      - name: Install Node.js and Python
+        run: |
+          micromamba create -q -y -p /opt/languages --override-channels -c conda-forge nodejs=26 "python=$(cat .python-version)"
+          ln -s /opt/languages/bin/node /opt/languages/bin/np[mx] /opt/languages/bin/python3 /usr/local/bin
       # Objects, released programs, the linters' results and the fuzzers' corpus. An entry cannot change, so each run saves a new one.
       - uses: actions/cache/restore@v4
         id: cache

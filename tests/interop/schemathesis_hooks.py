@@ -29,7 +29,7 @@ def name_of(case):
 def is_between(value, least, most):
     try:
         return least <= float(value) <= most
-    except (TypeError, ValueError, OverflowError):
+    except TypeError, ValueError, OverflowError:
         return False
 
 

@@ -1,7 +1,6 @@
 // usage: node chats.mjs begin|finish PREFIX RELEASE
 // Leaves chats of the AI SDK answered, waiting for an approval, half done and stopped, or continues them. Prints the name of
 // each model call and tool that it executes, except in the chats with reasoning models.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
 
 import {

@@ -1,6 +1,5 @@
 // usage: node checkpoints.mjs begin|finish PREFIX RELEASE
 // Leaves LangGraph threads answered, interrupted and half done, or continues them. Prints the name of each node that it executes.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
 
 import { Command, MessagesAnnotation, START, StateGraph, interrupt } from '@langchain/langgraph'

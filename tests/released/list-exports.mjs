@@ -8,7 +8,7 @@ import { join } from 'node:path'
 
 const directory = realpathSync(process.argv[2])
 const require = createRequire(join(directory, 'package.json'))
-const ts = require('typescript')
+const ts = require('@typescript/typescript6')
 
 const entries = Object.entries(require('./package.json').exports)
   .filter(([, targets]) => targets.import)

@@ -24,7 +24,7 @@ def is_ours(value: object) -> bool:
 
 
 def show(fact: str) -> None:
-    """Addresses and the names of private modules are not part of the interface.
+    """Addresses, names of private modules and the "~" of a TypeVar are not part of the interface.
 
     Each value of a Literal is a fact of its own, so that a new value only adds a line.
     """
@@ -32,7 +32,7 @@ def show(fact: str) -> None:
         for value in literal[0].split(", "):
             show(fact[: literal.start()] + value + fact[literal.end() :])
         return
-    print(re.sub(rf" at 0x[0-9a-f]+|{PACKAGE}\._[\w.]*\.", "", fact))
+    print(re.sub(rf" at 0x[0-9a-f]+|{PACKAGE}\._[\w.]*\.|~", "", fact))
 
 
 def follow(annotation: object) -> None:

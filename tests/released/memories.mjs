@@ -1,6 +1,5 @@
 // usage: node memories.mjs begin|finish PREFIX
 // Stores vectors in items and in LangGraph's store, or searches those that both languages have stored.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
 
 import { Holdfast, encodeVector } from 'holdfast-client'

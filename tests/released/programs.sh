@@ -27,7 +27,7 @@ add_released_clients() {
     mkdir "$work/source"
     git -C "$top" archive "$1" clients | tar -x -C "$work/source"
     ln -s "$top/clients/typescript/node_modules" "$work/source/clients/typescript"
-    (cd "$work/source/clients/typescript" && node scripts/build.js --noCheck --noResolve) # As in tools/build-client.
+    build_released_client "$work/source/clients/typescript"
     add_programs released "$work/source/clients"
 }
 
@@ -53,11 +53,9 @@ run_programs() {
         [[ -n $program && $4 -ge $first ]] || continue
         command=(python "$top/tests/released/$program")
         [[ $program == *.py ]] || command=(node "$work/$1/tests/released/$program")
-        (
-            choose_node_for "${command[1]}"
-            HOLDFAST_ENDPOINTS=$url PYTHONPATH=$work/$1/python PYTHONDONTWRITEBYTECODE=1 \
-                timeout --foreground "$patience_s" "${command[@]}" "$2" "$3-$prefix" "$4" </dev/null
-        ) || fail "$program failed in the phase $2, with the $1 clients and the data of release $4"
+        HOLDFAST_ENDPOINTS=$url PYTHONPATH=$work/$1/python PYTHONDONTWRITEBYTECODE=1 \
+            timeout --foreground "$patience_s" "${command[@]}" "$2" "$3-$prefix" "$4" </dev/null ||
+            fail "$program failed in the phase $2, with the $1 clients and the data of release $4"
     done <<<"$programs_table"
 }
 

@@ -1,6 +1,5 @@
 // usage: node sessions.mjs begin|finish PREFIX
 // Stores a conversation of the OpenAI Agents SDK and a session of Express, or continues them.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { promisify } from 'node:util'
 

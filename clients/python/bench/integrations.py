@@ -61,8 +61,7 @@ class Server:
                     last_receiver = writer
                     writer.write(data)
 
-        with suppress(asyncio.CancelledError):  # At the exit, Python 3.11 would print a traceback.
-            await asyncio.gather(copy(from_client, to_server), copy(from_server, to_client))
+        await asyncio.gather(copy(from_client, to_server), copy(from_server, to_client))
 
 
 async def reply_of(program: Process) -> Any:

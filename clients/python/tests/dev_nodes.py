@@ -22,7 +22,7 @@ class DevNode(subprocess.Popen):
             try:
                 if f"\nPPid:\t{self.pid}\n" in path.read_text(errors="replace"):
                     return int(path.parent.name)
-            except (FileNotFoundError, ProcessLookupError):
+            except FileNotFoundError, ProcessLookupError:
                 continue  # Another process has just ended.
         raise AssertionError("the node is not running")
 

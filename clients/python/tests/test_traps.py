@@ -17,7 +17,7 @@ from servers import scripted, serving
 def test_after_a_fork_each_process_has_its_own_connections_and_background_thread(cluster):
     program = """
 import gc, warnings
-warnings.filterwarnings("ignore", ".* is multi-threaded")  # Python 3.12 says so at each such fork.
+warnings.filterwarnings("ignore", ".* is multi-threaded")  # Python says so at each such fork.
 
 def work(name):
     hf.sessions.put(name)

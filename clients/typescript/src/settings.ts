@@ -42,7 +42,7 @@ export interface HoldfastOptions {
 
 export interface Platform {
   transport(options: HoldfastOptions): Transport
-  fillRandom(bytes: Uint8Array): unknown
+  fillRandom(bytes: Uint8Array<ArrayBuffer>): unknown
   hostname(): string
   /** Resolves in the next turn of the event loop. */
   nextTurn(): Promise<void>

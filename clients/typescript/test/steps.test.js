@@ -1,6 +1,6 @@
 // Steps, waits and signals on one real node. full/steps.test.js has the tests that take longer.
 import assert from 'node:assert/strict'
-import { createHash, webcrypto } from 'node:crypto'
+import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
@@ -11,8 +11,6 @@ import { Holdfast as WebClient } from '../dist/esm/index.js'
 import { Cluster, until } from './lib/cluster.js'
 import { gate, recordInto } from './lib/integrations.js'
 import { DAY, finish, recordsOf, start, suspended } from './lib/steps.js'
-
-globalThis.crypto ??= webcrypto // The entry for browsers needs it, and Node 18 lacks it.
 
 const cluster = await Cluster.start({ size: 1 })
 const hf = cluster.client()

@@ -64,7 +64,7 @@ def _parse_problem(status: int, headers: Mapping[str, str], body: bytes) -> dict
     try:
         problem = json.loads(body)
         return {**problem, "status": status, "type": problem["type"].rpartition("/")[2]}
-    except (ValueError, LookupError, TypeError, AttributeError):
+    except ValueError, LookupError, TypeError, AttributeError:
         text = re.sub(r"[\s\0-\x1f\x7f-\x9f]+", " ", body[:200].decode(errors="replace")).strip()
         return {"status": status, "type": headers.get("holdfast-problem"), "detail": text}
 
@@ -85,7 +85,7 @@ def parse_retry_after(text: str) -> float | None:
             return 1000 * int(text)
         date = parsedate_tz(text)
         return None if date is None else 1000 * (mktime_tz(date) - time.time())
-    except (ValueError, OverflowError):  # For example, a year above 9999.
+    except ValueError, OverflowError:  # For example, a year above 9999.
         return None
 
 

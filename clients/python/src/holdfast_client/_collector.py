@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from threading import Event
 from threading import Lock as Mutex
-from typing import Any, TypeVar, Unpack, cast
+from typing import Any, Unpack, cast
 from weakref import WeakSet
 
 from . import _builders as build
@@ -16,7 +16,6 @@ from ._operation import Operation, read
 
 STEP: check.Shape = {"or_skip": check.boolean}
 Add = Callable[[Operation], int]
-Method = TypeVar("Method", bound=Callable[..., int])
 
 
 @dataclass(frozen=True)
@@ -37,7 +36,7 @@ class _Group:
         self._rejections = rejections
 
 
-def _operation(method: Method) -> Method:
+def _operation[Method: Callable[..., int]](method: Method) -> Method:
     """Decorates a method so that each InvalidArgument that it raises is recorded.
 
     A worker uses the record to recognize that a handler failed because of an invalid effect.

@@ -4,13 +4,10 @@ import select
 from collections import deque
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import Generic, TypeVar
 
 from ._http import MOST_CALLS
 from ._settings import Endpoint
 from ._time import now
-
-Connection = TypeVar("Connection")
 
 # Idle connections expire after this time, before nodes and most load balancers would close them.
 LONGEST_IDLE_MS = 25_000
@@ -30,7 +27,7 @@ def is_stale(descriptor: int) -> bool:
     return bool(poll.poll(0))
 
 
-class Idle(Generic[Connection]):
+class Idle[Connection]:
     """The idle connections to each endpoint. Those of locks and leases are kept separately.
 
     Threads share this without a lock, because a forked child or a signal handler could deadlock.

@@ -203,7 +203,7 @@ class Exchange:
         try:
             for piece in pieces:
                 connection.send(piece, limits.end_after_sending())
-        except (ConnectionError, ssl.SSLError):
+        except ConnectionError, ssl.SSLError:
             # Ignore the error and read on: the server may have responded before it disconnected.
             response.keeps_alive = False
         for end in limits.ends_of_wait():

@@ -2,7 +2,6 @@
 
 import re
 from dataclasses import dataclass, replace
-from typing import TypeVar
 
 from ._attempts import parse_retry_after
 from ._causes import (
@@ -57,8 +56,6 @@ OUTAGE_CLASSES = {
     "ModelUnavailableError",
 }
 
-Error = TypeVar("Error", bound=BaseException)
-
 
 @dataclass(frozen=True)
 class Outage:
@@ -67,7 +64,7 @@ class Outage:
     """The call was not refused, but broke off or timed out. The provider may charge for it."""
 
 
-def flag_outage(error: Error) -> Error:
+def flag_outage[Error: BaseException](error: Error) -> Error:
     """Returns the same error, and flags it if it shows that the provider is unavailable.
 
     After a flagged error, a task waits for up to the worker's `outage_ms`. The whole handler runs
@@ -89,7 +86,7 @@ def flag_outage(error: Error) -> Error:
     return error
 
 
-def flag_broken_stream(error: Error) -> Error:
+def flag_broken_stream[Error: BaseException](error: Error) -> Error:
     """Like flag_outage(), for a caller that has seen the response begin.
 
     The error itself does not always show that.

@@ -6,11 +6,9 @@ import functools
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, Generic, Literal, TypeVar
+from typing import Any, Literal
 
 from ._options import SessionStatus, StepKind, TaskStatus
-
-Row = TypeVar("Row")
 
 
 @dataclass(frozen=True)
@@ -23,7 +21,7 @@ class Reply:
 
 
 @dataclass(frozen=True)
-class Page(Generic[Row]):
+class Page[Row]:
     items: list[Row]
     next_cursor: str | None
     """None on the last page. Any other page may be short, or empty."""
@@ -328,7 +326,7 @@ class FailureGroup:
 
 
 @dataclass(frozen=True)
-class Groups(Generic[Row]):
+class Groups[Row]:
     items: list[Row]
     complete: bool
     """False if the agent has too many tasks to count them all."""
@@ -441,7 +439,7 @@ def _members_of(kind: Any) -> list[tuple[str, str, str, Callable[[Any], Any] | N
     return [(name, name.removesuffix("_"), f"{name}_base64", _converter_of(name)) for name in names]
 
 
-def load(kind: type[Row], data: Mapping[str, Any]) -> Row:
+def load[Row](kind: type[Row], data: Mapping[str, Any]) -> Row:
     """Builds a `kind` from a JSON object, and ignores unknown fields."""
     key: Any = kind
     values: dict[str, Any] = {}
@@ -455,7 +453,7 @@ def load(kind: type[Row], data: Mapping[str, Any]) -> Row:
     return build_row(kind, values)
 
 
-def build_row(kind: type[Row], values: dict[str, Any]) -> Row:
+def build_row[Row](kind: type[Row], values: dict[str, Any]) -> Row:
     """Builds a row that uses `values` as its `__dict__`. `values` must have all fields.
 
     The constructor of a frozen dataclass is slow, because it makes a call for each field.
@@ -466,7 +464,7 @@ def build_row(kind: type[Row], values: dict[str, Any]) -> Row:
 
 
 def load_summary(data: Mapping[str, Any]) -> AgentSummary:
-    def groups(kind: type[Row], name: str) -> Groups[Row]:
+    def groups[Row](kind: type[Row], name: str) -> Groups[Row]:
         return Groups([load(kind, each) for each in data[name]["items"]], data[name]["complete"])
 
     return AgentSummary(

@@ -242,14 +242,11 @@ async def test_parallel_nodes_of_an_async_graph(hf):
     assert await store.alist_namespaces() == await asyncio.to_thread(store.list_namespaces) == [NS]
 
 
-# Needs Node.js 20.
 def test_both_languages_share_memories_with_any_names(cluster, hf, store):
     def in_typescript(operations):
         command = ["node", TYPESCRIPT / "test/lib/store-batch.js", *cluster.endpoints, hf.namespace]
         return json.loads(subprocess.check_output(command, input=json.dumps(operations).encode()))
 
-    if int(subprocess.check_output(["node", "-p", "process.versions.node.split('.')[0]"])) < 20:
-        pytest.skip("LangGraph.js needs Node 20")
     subprocess.run([PACKAGE / "../../tools/build-client"], check=True)
     names = [*ODD_NAMES, "!", "~", "a:41", "\ud83d", "\ufffd", "\ufeff"]
     places = [((name,) * 4, name) for name in names] + [(("x" * 66,) * 5, "k" * 39)]

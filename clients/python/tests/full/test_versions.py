@@ -1,10 +1,11 @@
-"""The package works with the oldest versions that pyproject.toml accepts.
+"""The package works with the oldest versions that pyproject.toml accepts, and the newest Python.
 
 All other tests run with the newest supported ones, which the requirements files pin.
 The oldest versions of the extras are tested only with HOLDFAST_TEST_ROUNDS.
 """
 
 import ast
+import shutil
 import subprocess
 import sys
 import tomllib
@@ -41,6 +42,8 @@ CHAT_TESTS = {
 }
 # No release of LangChain declares the oldest versions of both LangGraph and langchain-core.
 LANGCHAIN = "langchain==1.3.9"
+# Some packages of the other tests do not support it yet.
+NEWEST_PYTHON = "python3.15"
 EXTRAS = ["", *PROJECT["optional-dependencies"]]
 
 
@@ -90,4 +93,17 @@ def test_the_oldest_versions_pass_the_tests(extra, tmp_path, monkeypatch):
     if extra in CHAT_TESTS:
         commands.append([python, "-m", "pytest", "-q", "--tb=short", *CHAT_TESTS[extra]])
     for command in commands:
+        subprocess.run(command, cwd=PACKAGE / "tests", check=True)
+
+
+def test_the_newest_python_passes_the_tests(tmp_path, monkeypatch):
+    monkeypatch.setenv("HOLDFAST_TEST_ROUNDS", "0")
+    if not (newest := shutil.which(NEWEST_PYTHON)):
+        pytest.skip(f"{NEWEST_PYTHON} is missing")
+    python = tmp_path / "bin/python"
+    for command in (
+        [newest, "-m", "venv", tmp_path],
+        [python, "-m", "pip", "install", "-q", "--no-compile", "-r", "requirements.txt"],
+        [python, "-m", "pytest", "-q", "--tb=short", *TESTS[""][0]],
+    ):
         subprocess.run(command, cwd=PACKAGE / "tests", check=True)

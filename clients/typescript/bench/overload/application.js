@@ -11,7 +11,7 @@ export const library = await import(`${process.env.CLIENT}/dist/esm/node.js`)
 /** These are sent to the parent when it closes the standard input. */
 export const counts = { connections: 0, timeouts: 0, locks_lost: 0 }
 
-// Node.js 20 does not publish TLS sockets on the diagnostics channel net.client.socket.
+// Counts the connections with and without TLS.
 const { connect } = Socket.prototype
 Socket.prototype.connect = function (...parameters) {
   counts.connections++

@@ -16,7 +16,7 @@ import {
   streamText,
 } from 'ai'
 import { durable, stepOf } from 'holdfast-client/ai'
-import ts from 'typescript'
+import ts from '@typescript/typescript6'
 
 import { App, callIn, decide, never } from '../lib/ai-app.js'
 import { plain } from '../lib/ai-chat.js'
@@ -472,12 +472,17 @@ test('a call that its schema rejected does not execute in a replay, although the
 // docs/ai-durable.md.
 const OPTIONS = {
   recorded: 'model tools',
-  repeats: `experimental_download experimental_onStart experimental_onStepStart experimental_onToolCallFinish
-    experimental_onToolCallStart experimental_output experimental_prepareStep experimental_repairToolCall
-    experimental_telemetry experimental_transform onAbort onChunk onError onFinish onStepFinish output prepareStep stopWhen`,
-  data: `_internal abortSignal activeTools allowSystemInMessages experimental_activeTools experimental_context
-    experimental_include experimental_toolApprovalSecret frequencyPenalty headers includeRawChunks maxOutputTokens
-    maxRetries messages presencePenalty prompt providerOptions seed stopSequences system temperature timeout toolChoice
+  notStored: 'experimental_steering',
+  repeats: `experimental_download experimental_onLanguageModelCallEnd experimental_onLanguageModelCallStart
+    experimental_onStart experimental_onStepStart experimental_onToolCallFinish experimental_onToolCallStart
+    experimental_refineToolInput experimental_repairToolCall experimental_telemetry experimental_transform onAbort
+    onChunk onEnd onError onFinish onLanguageModelCallEnd onLanguageModelCallStart onStart onStepEnd onStepError
+    onStepFinish onStepStart onToolExecutionEnd onToolExecutionStart onWarning output prepareStep repairToolCall
+    stopWhen telemetry toolApproval`,
+  data: `_internal abortSignal activeTools allowSystemInMessages experimental_include experimental_sandbox
+    experimental_toolApprovalSecret experimental_toolCallers frequencyPenalty headers include includeRawChunks
+    instructions maxOutputTokens maxRetries messages presencePenalty prompt providerOptions reasoning runtimeContext
+    seed stopSequences streamRetries system temperature timeout toolCallConcurrency toolChoice toolOrder toolsContext
     topK topP`,
 }
 

@@ -1,5 +1,4 @@
 // Answers that do not fit into one draft, and the connections that follow an answer.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'

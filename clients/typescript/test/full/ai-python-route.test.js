@@ -1,5 +1,4 @@
-// The Python client's route passes the tests of chatHandler(). ai-versions.test.js repeats them with the newest SDK.
-// Needs Node.js 20.
+// The Python client's route passes the tests of chatHandler(). ai-versions.test.js repeats them with the SDK's previous version.
 import { test } from 'node:test'
 
 import { rounds } from '../lib/cluster.js'
@@ -9,5 +8,5 @@ import { CORE, runWithPythonRoute } from '../lib/python-route/run.js'
 const isWhole = rounds(0, 1) > 0
 
 for (const [file, core] of Object.entries(CORE)) {
-  test(file, () => runWithPythonRoute(file, { pattern: isWhole ? undefined : core }))
+  test(file, () => runWithPythonRoute(file, isWhole ? {} : core))
 }

@@ -1,7 +1,6 @@
 // A page with the Python client's chat workers. Their own rules are tested in clients/python/tests/full/test_chat_*.py.
 //
 // By default, each provider gets three stops, which HOLDFAST_TEST_SEED chooses. With HOLDFAST_TEST_ROUNDS=1, it gets all.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { randomInt } from 'node:crypto'
@@ -12,8 +11,8 @@ import * as pinned from 'ai'
 import { Release } from 'holdfast-client'
 import * as typescript from 'holdfast-client/ai'
 
-import * as newest from '../ai-versions/node_modules/ai-newest/dist/index.js'
 import * as oldest from '../ai-versions/node_modules/ai-oldest/dist/index.mjs'
+import * as previous from '../ai-versions/node_modules/ai-previous/dist/index.mjs'
 import { App } from '../lib/ai-app.js'
 import { Page, plain, textOf } from '../lib/ai-chat.js'
 import { Cluster, rounds, until } from '../lib/cluster.js'
@@ -120,7 +119,7 @@ for (const framework of FRAMEWORKS) {
       await shows(...texts)
       const { base, chunks } = (await hf.items.get(`recorded/${(await app.lastTask()).id}`)).value
       const { parts } = (await page.log(hf)).at(-1)
-      for (const sdk of [oldest, pinned, newest]) assert.deepEqual(parts, await assembleWith(sdk, base, chunks))
+      for (const sdk of [oldest, previous, pinned]) assert.deepEqual(parts, await assembleWith(sdk, base, chunks))
     }
     const texts = []
     for (const text of ['think cite look', 'wrong']) {

@@ -1,5 +1,4 @@
 // A chat with a reasoning model continues after a stop, with the real packages of three providers.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 

@@ -1,5 +1,4 @@
 // HoldfastChats.search() through both routes.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 

@@ -1,5 +1,4 @@
 // The console's conversation view, with the events and drafts that the integrations write.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { cpSync, mkdirSync, symlinkSync } from 'node:fs'
@@ -120,7 +119,7 @@ test('the AI SDK: an image, reasoning, a tool that fails, and an approval', asyn
     question,
     `assistant|${answer}`,
     'user|look',
-    'assistant|Tool|look|Failed|Error|no such order|Done.',
+    'assistant|Tool|look|Failed|Error|Error: no such order|Done.',
     'user|pay',
   ]
   await showsBubbles(...earlier, 'assistant|Tool|pay|Awaiting approval')

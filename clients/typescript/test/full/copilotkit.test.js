@@ -1,5 +1,4 @@
 // The example of docs/ag-ui.md with CopilotKit, Pydantic AI and LangGraph, outside the checkout, with TLS and tokens.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
@@ -9,7 +8,7 @@ import { before, describe, test } from 'node:test'
 import { launchBrowser } from '../../../../tests/console/lib/browser.js'
 import { Page, textsOf } from '../lib/ag-ui.js'
 import { Cluster, PATIENCE_MS, takePort, until } from '../lib/cluster.js'
-import { emptyClient, needsNode } from '../lib/integrations.js'
+import { emptyClient } from '../lib/integrations.js'
 import { PACKAGE, Project, TOP } from '../lib/project.js'
 import { SECRET, assertKeptApart } from '../lib/two-users.js'
 
@@ -55,7 +54,7 @@ const server = (port) => node(FILES['server.mjs'].replace('3000', port))
 const worker = (url) =>
   node(FILES['worker.mjs'].replace('http://127.0.0.1:8000', url).replace('concurrency', 'ttl_ms: 5000, concurrency'))
 
-describe('CopilotKit', { skip: needsNode(20) }, () => {
+describe('CopilotKit', () => {
   before(async () => {
     cluster = await Cluster.start({ secure: true })
     for (const [name, code] of Object.entries({ ...FILES, 'ca.pem': cluster.ca })) project.write(name, code)

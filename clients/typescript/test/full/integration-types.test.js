@@ -1,14 +1,12 @@
 // The integrations in a user's strict TypeScript project.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { cpSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 
-import { needsNode } from '../lib/integrations.js'
 import { PACKAGE, Project } from '../lib/project.js'
 
-test('the integrations check and load as ESM and as CommonJS', { skip: needsNode(20) }, async () => {
+test('the integrations check and load as ESM and as CommonJS', async () => {
   const project = new Project()
   const modules = join(project.application, 'node_modules')
   mkdirSync(modules)

@@ -5,7 +5,6 @@
 // By default, each program gets one interruption, which HOLDFAST_TEST_SEED chooses. With HOLDFAST_TEST_ROUNDS=1, it
 // gets all. PROGRAMS and INTERRUPTIONS are regular expressions that select some by name.
 // With OUTAGE_SECONDS, the programs instead outlast a provider that is down, or cuts every response, for that long.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'

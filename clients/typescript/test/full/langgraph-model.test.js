@@ -2,24 +2,21 @@
 //
 // A seed selects a graph, a fault and the point of the conversation at which it happens, so that consecutive seeds try
 // every combination. More faults and repeated answers are added at random.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { test } from 'node:test'
 
+import { HumanMessage, RemoveMessage } from '@langchain/core/messages'
+import * as langgraph from '@langchain/langgraph'
 import { Fail, Release } from 'holdfast-client'
+import { HoldfastSaver } from 'holdfast-client/langgraph'
 
 import { Cluster, rounds, until } from '../lib/cluster.js'
-import { needsNode } from '../lib/integrations.js'
 
 for (const name of Object.keys(process.env)) if (/^LANG(CHAIN|SMITH)_/.test(name)) delete process.env[name] // No traces.
 
-const skip = needsNode(20)
-const langgraph = skip || (await import('@langchain/langgraph'))
 const { Command, MemorySaver, MessagesAnnotation, START, StateGraph, entrypoint, interrupt } = langgraph
-const { HumanMessage, RemoveMessage } = skip || (await import('@langchain/core/messages'))
-const { HoldfastSaver } = skip || (await import('holdfast-client/langgraph'))
-const hf = skip || (await Cluster.start({ size: 1 })).client()
+const hf = (await Cluster.start({ size: 1 })).client()
 
 /** The questions of each node. */
 const NODES = [[], ['read?'], [], ['send?', 'delete?'], ['pay?']]
@@ -187,7 +184,7 @@ const chosen = process.env.HOLDFAST_TEST_SEED
 // 29 is coprime to the number of plans.
 for (const seed of chosen ? [Number(chosen)] : Array.from({ length: rounds(24, 1000) }, (_, i) => i * 29)) {
   const { shape, fault, faultAt } = PLANS[seed % PLANS.length]
-  test(`each input takes effect once (seed ${seed}: ${shape.name}, ${fault} at ${faultAt})`, { skip }, async (t) => {
+  test(`each input takes effect once (seed ${seed}: ${shape.name}, ${fault} at ${faultAt})`, async (t) => {
     const conversation = new Conversation(seed)
     const worker = hf.worker(conversation.id, (task) => conversation.handle(task))
     t.after(() => worker.close())
@@ -195,7 +192,7 @@ for (const seed of chosen ? [Number(chosen)] : Array.from({ length: rounds(24, 1
   })
 }
 
-test('a trimmed thread reads as with the memory saver after edits, forks and restarts', { skip }, async () => {
+test('a trimmed thread reads as with the memory saver after edits, forks and restarts', async () => {
   let draws = 0
   const draw = () => createHash('sha256').update(`${chosen} ${draws++}`).digest()
   const below = (limit) => draw().readUInt32BE() % limit

@@ -1,15 +1,16 @@
 // A LangGraph thread belongs to one user.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
+import { test } from 'node:test'
+
+import { Command, MessagesAnnotation, START, StateGraph, interrupt } from '@langchain/langgraph'
+import { emptyCheckpoint } from '@langchain/langgraph-checkpoint'
+import { HoldfastSaver } from 'holdfast-client/langgraph'
 
 import { Cluster } from '../lib/cluster.js'
 import { emptyClient, erase, runTask } from '../lib/integrations.js'
-import { all, load, skip, test } from '../lib/langgraph.js'
+import { all } from '../lib/langgraph.js'
 
-const { Command, MessagesAnnotation, START, StateGraph, interrupt } = await load('@langchain/langgraph')
-const { emptyCheckpoint } = await load('@langchain/langgraph-checkpoint')
-const { HoldfastSaver } = await load('holdfast-client/langgraph')
-const cluster = skip || (await Cluster.start({ size: 1 }))
+const cluster = await Cluster.start({ size: 1 })
 
 const threadOf = (user_id, thread_id = 't') => ({ configurable: { thread_id, user_id } })
 const [ADA, BOB] = [threadOf('ada'), threadOf('bob')]

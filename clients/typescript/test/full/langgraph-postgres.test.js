@@ -1,18 +1,27 @@
 // The program of docs/langgraph-postgres.md, with a real PostgreSQL.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
+import { test } from 'node:test'
+
+import {
+  Annotation,
+  Command,
+  DeltaChannel,
+  MessagesAnnotation,
+  START,
+  Send,
+  StateGraph,
+  interrupt,
+} from '@langchain/langgraph'
+import { PostgresSaver } from '@langchain/langgraph-checkpoint-postgres'
+import { HoldfastSaver } from 'holdfast-client/langgraph'
 
 import { Cluster } from '../lib/cluster.js'
 import { erase } from '../lib/integrations.js'
-import { all, load, skip, test } from '../lib/langgraph.js'
+import { all } from '../lib/langgraph.js'
 import { startPostgres } from '../lib/moving.js'
 import { runPage } from '../lib/page.js'
 
-const { Annotation, Command, DeltaChannel, MessagesAnnotation, START, Send, StateGraph, interrupt } =
-  await load('@langchain/langgraph')
-const { PostgresSaver } = await load('@langchain/langgraph-checkpoint-postgres')
-const { HoldfastSaver } = await load('holdfast-client/langgraph')
-const cluster = skip || (await Cluster.start())
+const cluster = await Cluster.start()
 
 const T = { configurable: { thread_id: "it's/1" } }
 

@@ -1,19 +1,20 @@
 // Runs from `prepare` at breakpoints, in closing workers, in cancelled tasks and with streams that end early. These rely
 // on details of LangGraph, so oldest-peers.test.js also runs them.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
+import { test } from 'node:test'
+
+import { BaseChatModel } from '@langchain/core/language_models/chat_models'
+import { AIMessageChunk } from '@langchain/core/messages'
+import { ChatGenerationChunk } from '@langchain/core/outputs'
+import { Command, MessagesAnnotation, RunControl, START, StateGraph, interrupt } from '@langchain/langgraph'
+import { HoldfastSaver } from 'holdfast-client/langgraph'
 
 import { isLeaving } from '../../dist/esm/run.js'
 import { Cluster, until } from '../lib/cluster.js'
 import { emptyClient, gate, runTask } from '../lib/integrations.js'
-import { all, load, skip, test } from '../lib/langgraph.js'
+import { all } from '../lib/langgraph.js'
 
-const { BaseChatModel } = await load('@langchain/core/language_models/chat_models')
-const { AIMessageChunk } = await load('@langchain/core/messages')
-const { ChatGenerationChunk } = await load('@langchain/core/outputs')
-const { Command, MessagesAnnotation, RunControl, START, StateGraph, interrupt } = await load('@langchain/langgraph')
-const { HoldfastSaver } = await load('holdfast-client/langgraph')
-const cluster = skip || (await Cluster.start({ size: 1 }))
+const cluster = await Cluster.start({ size: 1 })
 
 const THREAD = { configurable: { thread_id: 'chat' } }
 const QUESTION = { messages: ['Pay.'] }

@@ -1,14 +1,15 @@
 // HoldfastStore's semantic search, with a model that counts letters.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
+import { test } from 'node:test'
+
+import { InMemoryStore } from '@langchain/langgraph-checkpoint'
+import { HoldfastStore } from 'holdfast-client/langgraph'
 
 import { Cluster } from '../lib/cluster.js'
 import { emptyClient } from '../lib/integrations.js'
-import { load, skip, test } from '../lib/langgraph.js'
+import '../lib/langgraph.js'
 
-const { InMemoryStore } = await load('@langchain/langgraph-checkpoint')
-const { HoldfastStore } = await load('holdfast-client/langgraph')
-const cluster = skip || (await Cluster.start({ size: 1 }))
+const cluster = await Cluster.start({ size: 1 })
 
 const NS = ['notes']
 const keys = (memories) => memories.map(({ key }) => key)

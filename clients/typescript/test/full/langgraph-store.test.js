@@ -1,16 +1,17 @@
 // HoldfastStore against a node, and beside InMemoryStore. The Python client's tests use both languages together.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
+import { test } from 'node:test'
+
+import { InMemoryStore } from '@langchain/langgraph-checkpoint'
+import { HoldfastStore } from 'holdfast-client/langgraph'
 
 import { Cluster, rounds, until } from '../lib/cluster.js'
 import { ODD_NAMES, emptyClient, erase, recordInto } from '../lib/integrations.js'
-import { load, skip, test } from '../lib/langgraph.js'
+import '../lib/langgraph.js'
 import { runPage } from '../lib/page.js'
 
-const { InMemoryStore } = await load('@langchain/langgraph-checkpoint')
-const { HoldfastStore } = await load('holdfast-client/langgraph')
-const cluster = skip || (await Cluster.start())
+const cluster = await Cluster.start()
 
 const NS = ['notes']
 const emptyStore = async (options) => new HoldfastStore(await emptyClient(cluster, options))

@@ -1,5 +1,4 @@
 // Runs @langchain/langgraph-checkpoint-validation against the checkpointer.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -9,11 +8,9 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 
 import { Cluster, PATIENCE_MS, rounds } from '../lib/cluster.js'
-import { needsNode } from '../lib/integrations.js'
 import { PACKAGE } from '../lib/project.js'
 
-const skip = needsNode(20)
-const cluster = skip || (await Cluster.start())
+const cluster = await Cluster.start()
 
 async function validate() {
   const [config, outputFile] = ['vitest.config.mjs', 'results.json'].map((name) => join(cluster.directory, name))
@@ -48,9 +45,9 @@ async function validate() {
   assert.deepEqual({ status, required: results.length - optional, optional }, { status: 0, required: 718, optional: 8 })
 }
 
-test('the 718 tests of LangGraph pass, and its 8 for delta channels', { skip }, validate)
+test('the 718 tests of LangGraph pass, and its 8 for delta channels', validate)
 
-test('they also pass while the leader is killed every 5 s', { skip }, async (t) => {
+test('they also pass while the leader is killed every 5 s', async (t) => {
   await cluster.whileKillingLeaders(5000, async (kills) => {
     let runs = 0
     for (; kills() < rounds(2, 10); runs++) await validate()

@@ -1,24 +1,33 @@
 // The checkpointer with real graphs, and what it stores for them.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { Hash, createHash, randomBytes } from 'node:crypto'
+import { test } from 'node:test'
 
+import { AIMessageChunk, RemoveMessage } from '@langchain/core/messages'
+import {
+  Annotation,
+  Command,
+  DeltaChannel,
+  END,
+  MessagesAnnotation,
+  START,
+  Send,
+  StateGraph,
+  interrupt,
+} from '@langchain/langgraph'
+import { BaseCheckpointSaver, emptyCheckpoint } from '@langchain/langgraph-checkpoint'
 import { Fenced, flagOutage, safeId } from 'holdfast-client'
+import { HoldfastSaver } from 'holdfast-client/langgraph'
 
 import { Holdfast as WebHoldfast } from '../../dist/esm/index.js'
 import { Cluster, rounds, until } from '../lib/cluster.js'
 import { ODD_NAMES, emptyClient, erase, gate, recordInto, runTask } from '../lib/integrations.js'
-import { all, load, skip, test } from '../lib/langgraph.js'
+import { all } from '../lib/langgraph.js'
 import { evaluate, excerptOf, runPage } from '../lib/page.js'
 import { DAY, suspended } from '../lib/steps.js'
 
 const MiB = 2 ** 20
-const { AIMessageChunk, RemoveMessage } = await load('@langchain/core/messages')
-const { Annotation, Command, DeltaChannel, END, MessagesAnnotation, START, Send, StateGraph, interrupt } =
-  await load('@langchain/langgraph')
-const { BaseCheckpointSaver, emptyCheckpoint } = await load('@langchain/langgraph-checkpoint')
-const { HoldfastSaver } = await load('holdfast-client/langgraph')
-const cluster = skip || (await Cluster.start())
+const cluster = await Cluster.start()
 
 const threadOf = (thread_id, more) => ({ configurable: { thread_id, ...more }, recursionLimit: 10_000 })
 const texts = ({ messages }) => messages.map(({ content }) => content)

@@ -1,5 +1,4 @@
 // The steps for BullMQ's jobs in docs/moving.md, with a real BullMQ and a real Redis.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -8,11 +7,10 @@ import { FlowProducer, Queue, Worker } from 'bullmq'
 import { safeId } from 'holdfast-client'
 
 import { Cluster, until } from '../lib/cluster.js'
-import { emptyClient, needsNode } from '../lib/integrations.js'
+import { emptyClient } from '../lib/integrations.js'
 import { startRedis } from '../lib/moving.js'
 
-const skip = needsNode(20)
-const cluster = skip || (await Cluster.start({ size: 1 }))
+const cluster = await Cluster.start({ size: 1 })
 
 const DAY_MS = 86_400_000
 
@@ -22,7 +20,7 @@ async function jobsLeft(queue) {
   return Object.fromEntries(counts.filter(([state, count]) => count && state !== 'completed' && state !== 'failed'))
 }
 
-test('a queue is empty only when its prioritized jobs and flows have run', { skip }, async (t) => {
+test('a queue is empty only when its prioritized jobs and flows have run', async (t) => {
   const { redis: connection } = await startRedis(t, cluster.directory)
   const queue = new Queue('mail', { connection })
   await queue.upsertJobScheduler('yearly', { pattern: '0 9 1 1 *' })
@@ -38,7 +36,7 @@ test('a queue is empty only when its prioritized jobs and flows have run', { ski
   assert.deepEqual(ran, ['urgent', 'child', 'parent'])
 })
 
-test('later jobs of two queues become one task each, with their times', { skip }, async (t) => {
+test('later jobs of two queues become one task each, with their times', async (t) => {
   const { redis: connection } = await startRedis(t, cluster.directory)
   const hf = await emptyClient(cluster)
   const [mail, reports] = ['mail', 'weekly reports'].map((name) => new Queue(name, { connection }))

@@ -1,25 +1,25 @@
 // The programs for memories and web sessions in docs/moving.md, with a real PostgresStore and a real Redis.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
+import { test } from 'node:test'
 import { promisify } from 'node:util'
 
+import { PostgresStore } from '@langchain/langgraph-checkpoint-postgres/store'
+import { RedisStore } from 'connect-redis'
 import express from 'express'
 import session from 'express-session'
 import { safeId } from 'holdfast-client'
 import { HoldfastStore as SessionStore } from 'holdfast-client/express-session'
+import { HoldfastStore } from 'holdfast-client/langgraph'
 
 import { listen } from '../lib/ai-server.js'
 import { Cluster } from '../lib/cluster.js'
 import { emptyClient, erase } from '../lib/integrations.js'
-import { load, skip, test } from '../lib/langgraph.js'
+import '../lib/langgraph.js'
 import { outcomeOf, printed, startPostgres, startRedis } from '../lib/moving.js'
 import { PACKAGE } from '../lib/project.js'
 
-const { PostgresStore } = await load('@langchain/langgraph-checkpoint-postgres/store')
-const { HoldfastStore } = await load('holdfast-client/langgraph')
-const { RedisStore } = await load('connect-redis')
-const cluster = skip || (await Cluster.start({ size: 1 }))
+const cluster = await Cluster.start({ size: 1 })
 
 const HOUR_MS = 3_600_000
 const itemsOf = async (hf) =>

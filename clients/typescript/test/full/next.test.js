@@ -1,5 +1,4 @@
 // docs/next.md in a new project of the current Next.js, with a browser.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { mkdirSync, readFileSync } from 'node:fs'
@@ -8,14 +7,13 @@ import { test } from 'node:test'
 
 import { launchBrowser } from '../../../../tests/console/lib/browser.js'
 import { Cluster, PATIENCE_MS, takePort, until } from '../lib/cluster.js'
-import { needsNode } from '../lib/integrations.js'
 import { PACKAGE, Project } from '../lib/project.js'
 
 const TEXT = readFileSync(join(PACKAGE, 'docs/next.md'), 'utf8')
 const commandOf = (start) => new RegExp(`^ {4}(${start}[^&\n]*)`, 'm').exec(TEXT)[1]
 const DOCUMENT = Array.from({ length: 2000 }, (_, i) => `${`line ${i + 1}`.padEnd(9)}\n`).join('')
 
-test('the page builds, streams a long document, and leaves ten chats', { skip: needsNode(20) }, async (t) => {
+test('the page builds, streams a long document, and leaves ten chats', async (t) => {
   const cluster = await Cluster.start({ size: 1 })
   const hf = cluster.client()
   Object.assign(process.env, { NEXT_TELEMETRY_DISABLED: '1', HOLDFAST_ENDPOINTS: cluster.endpoints[0] })

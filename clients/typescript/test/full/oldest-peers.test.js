@@ -1,11 +1,9 @@
 // Runs the integrations' tests with the oldest frameworks that package.json accepts. Otherwise they run with the newest.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { cpSync, readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 
-import { needsNode } from '../lib/integrations.js'
 import { PACKAGE, Project, TOP } from '../lib/project.js'
 
 process.env.HOLDFAST_TEST_ROUNDS = '0' // The newest versions get the long runs.
@@ -27,7 +25,7 @@ const PACKAGES = {
 }
 
 for (const [integration, packages] of Object.entries(PACKAGES)) {
-  test(`${integration} works with ${packages.join(', ')}`, { skip: needsNode(20) }, async () => {
+  test(`${integration} works with ${packages.join(', ')}`, async () => {
     const project = new Project()
     await project.run(`npm install --ignore-scripts --no-audit --no-fund ${packages.join(' ')}`)
     symlinkSync(join(project.application, 'node_modules'), join(project.source, 'node_modules'))

@@ -1,22 +1,19 @@
 // HoldfastSession.run, and the handlers of its page, with a tool that pays.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
-import { test as anyTest } from 'node:test'
+import { test } from 'node:test'
 
+import * as sdk from '@openai/agents-core'
 import { HoldfastSession } from 'holdfast-client/openai-agents'
 
 import { Cluster, until } from '../lib/cluster.js'
-import { emptyClient, gate, needsNode, recordInto, runTask } from '../lib/integrations.js'
+import { said } from '../lib/fake-agent.js'
+import { emptyClient, gate, recordInto, runTask } from '../lib/integrations.js'
 import { evaluate, excerptOf } from '../lib/page.js'
 
-const skip = needsNode(20)
-const sdk = skip ? {} : await import('@openai/agents-core')
-const { said } = skip ? {} : await import('../lib/fake-agent.js')
-const cluster = skip || (await Cluster.start({ size: 1 }))
-const test = (name, body) => anyTest(name, { skip }, body)
+const cluster = await Cluster.start({ size: 1 })
 // The oldest versions of the SDK store nothing of a run that a guardrail or a signal ends, and have no compaction.
 const recentTest = (name, body) =>
-  anyTest(name, { skip: skip || (!sdk.MemorySession.prototype.applyHistoryTransaction && 'the SDK is too old') }, body)
+  test(name, { skip: !sdk.MemorySession.prototype.applyHistoryTransaction && 'the SDK is too old' }, body)
 
 const down = () => Object.assign(new Error('down'), { status: 503 })
 const resultsIn = (input) => input.filter(({ type }) => type === 'function_call_result').length

@@ -1,20 +1,17 @@
 // The session for the OpenAI Agents SDK, with its runner, and compared with its MemorySession.
-// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { randomInt } from 'node:crypto'
-import { test as anyTest } from 'node:test'
+import { test } from 'node:test'
 
+import { MemorySession, RunState, run } from '@openai/agents-core'
 import { HoldfastSession } from 'holdfast-client/openai-agents'
 
 import { Cluster, rounds, until } from '../lib/cluster.js'
-import { ODD_NAMES, emptyClient, erase, needsNode, recordInto, runTask } from '../lib/integrations.js'
+import { fakeAgent, said } from '../lib/fake-agent.js'
+import { ODD_NAMES, emptyClient, erase, recordInto, runTask } from '../lib/integrations.js'
 import { runPage } from '../lib/page.js'
 
-const skip = needsNode(20)
-const test = (name, body) => anyTest(name, { skip }, body)
-const { MemorySession, RunState, run } = skip ? {} : await import('@openai/agents-core')
-const { fakeAgent, said } = skip ? {} : await import('../lib/fake-agent.js')
-const cluster = skip || (await Cluster.start())
+const cluster = await Cluster.start()
 
 const asJson = (value) => JSON.parse(JSON.stringify(value))
 const numbered = (count) => Array.from({ length: count }, (_, i) => said(String(i)))

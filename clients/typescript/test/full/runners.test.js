@@ -48,7 +48,7 @@ test('the example runs with node:test, and a killed runner leaves nothing', asyn
 })
 
 test('the example runs with Vitest', async () => {
-  await run('npm install --no-audit --no-fund vitest@3.2.4 vite@6.4.1 jest@30.2.0') // They support Node 18.
+  await run('npm install --no-audit --no-fund vitest@5.1.2 vite@8.4.6 jest@30.5.2')
   for (const i of [1, 2, 3]) project.write(`vitest${i}.test.mjs`, EXAMPLE.replace('node:test', 'vitest'))
   for (const pool of ['forks', 'threads']) {
     assert.match(await run(`node_modules/.bin/vitest run --testTimeout=120000 --pool=${pool}`), /Tests +3 passed/)

@@ -10,7 +10,7 @@ import { test } from 'node:test'
 import express from 'express'
 import { Holdfast } from 'holdfast-client'
 import { answerWith, chatHandler, expressChatHandler } from 'holdfast-client/ai'
-import ts from 'typescript'
+import ts from '@typescript/typescript6'
 
 import { say, textOf } from '../lib/ai-chat.js'
 import { Cluster, KEEP_IDLE, stopServer, takePort, until } from '../lib/cluster.js'

@@ -19,6 +19,7 @@ export async function serve(handler) {
     const body = ['GET', 'DELETE'].includes(method) ? undefined : Readable.toWeb(req)
     const response = await handler(new Request(`http://app${req.url}`, { method, headers, body, duplex: 'half' }))
     if (req.url.includes('after_seq')) streams.push(res)
+    if (res.destroyed) return response.body?.cancel() // The page has left already.
     res.writeHead(response.status, Object.fromEntries(response.headers))
     await pipeline(response.body ? Readable.fromWeb(response.body) : [], res).catch((error) => {
       if (error.code !== 'ERR_STREAM_PREMATURE_CLOSE') throw error // A page leaves each stream.

@@ -32,7 +32,7 @@ export async function until(condition) {
  */
 export const KEEP_IDLE = { keepAliveTimeout: 0 }
 
-/** Stops an HTTP server without waiting for its clients. On Node 18, `close()` does not return the server. */
+/** Stops an HTTP server without waiting for its clients. */
 export function stopServer(server) {
   server.close()
   server.closeAllConnections()
@@ -52,17 +52,8 @@ async function listen(address) {
 export async function takePort() {
   for (;;) {
     const port = randomInt(10240, 32240)
-    // Node 18 and 20 pad such a name with zeros, which would make it another name than that of the other tests.
-    const script = '. "$0"; claim_port "$1"'
-    const claim = spawn('bash', [
-      '-c',
-      script,
-      new URL('../../../../tools/free-ports.sh', import.meta.url).pathname,
-      port,
-    ])
-    const [line] = await once(claim.stdout, 'data')
-    for (const stream of claim.stdio) stream.unref()
-    const probe = line.length > 1 && (await listen({ port, host: '127.0.0.1' }))
+    const claim = await listen(`\0holdfast-port-${port}`)
+    const probe = claim && (await listen({ port, host: '127.0.0.1' }))
     if (probe) return once(probe.close(), 'close').then(() => port)
   }
 }

@@ -8,9 +8,6 @@ export const ODD_NAMES = [
   ...[66, 67, 128, 129, 5000].map((length) => 'x'.repeat(length)),
 ]
 
-/** The option `skip` for tests whose framework needs a newer Node. tests/lib/shell/node-test looks for one, if the file asks. */
-export const needsNode = (major) => parseInt(process.versions.node) < major && `the framework needs Node ${major}`
-
 let namespaces = 0
 
 /** A client for a new namespace. */

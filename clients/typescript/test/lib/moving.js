@@ -26,7 +26,7 @@ export async function startPostgres() {
   return { url, host: url.split('host=')[1], stop: () => server.stdin.end() }
 }
 
-/** Returns a connected client, which needs Node.js 20. The server stops after the test. */
+/** Returns a connected client. The server stops after the test. */
 export async function startRedis(t, directory) {
   const { createClient } = await import('redis')
   const port = await takePort()

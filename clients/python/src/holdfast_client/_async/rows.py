@@ -1,15 +1,14 @@
 from collections.abc import AsyncIterator, Callable
-from typing import Generic
 
 from .. import _checks as check
 from .._cluster import Scope
 from .._histories import AsyncHistories
 from .._operation import Options, given, read
-from .._rows import Event, Page, Row, load
+from .._rows import Event, Page, load
 from .call import call
 
 
-class AsyncRows(Generic[Row]):
+class AsyncRows[Row]:
     """Iterates over all matching rows, and fetches pages on demand. `limit` is the page size."""
 
     def __init__(

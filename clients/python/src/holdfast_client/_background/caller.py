@@ -11,11 +11,8 @@ import queue
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future
-from typing import TypeVar
 
 from . import green
-
-Result = TypeVar("Result")
 
 IDLE_S = 10
 
@@ -53,7 +50,7 @@ class Caller:
     def __init__(self) -> None:
         self._context = contextvars.copy_context()
 
-    def call(self, function: Callable[[], Result]) -> asyncio.Future[Result]:
+    def call[Result](self, function: Callable[[], Result]) -> asyncio.Future[Result]:
         """Runs `function` in the captured context. Called from the background thread."""
         future: Future[Result] = Future()
 

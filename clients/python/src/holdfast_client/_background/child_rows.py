@@ -8,7 +8,6 @@ import math
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from datetime import datetime
 from functools import partial
-from typing import TypeVar
 
 from .._async.call import call_unless_absent
 from .._async.rows import AsyncRows
@@ -30,9 +29,6 @@ EFFECTS_KEPT = {
     "message": "the task was cancelled, but its effects were committed",
 }
 """A cancelled child commits its effects with this error, so its `attempts` show that commit."""
-
-Item = TypeVar("Item")
-Result = TypeVar("Result")
 
 
 def status_of(child: TaskRow | None, wait_end: datetime | None) -> str | None:
@@ -61,7 +57,9 @@ def may_have_descendants(row: TaskRow) -> bool:
     return bool(row.children or (row.status != "succeeded" and row.steps))
 
 
-async def for_each(work: Callable[[Item], Awaitable[Result]], items: list[Item]) -> list[Result]:
+async def for_each[Item, Result](
+    work: Callable[[Item], Awaitable[Result]], items: list[Item]
+) -> list[Result]:
     results: list[Result] = []
     for first in range(0, len(items), REQUESTS_AT_ONCE):
         results += await asyncio.gather(*map(work, items[first : first + REQUESTS_AT_ONCE]))

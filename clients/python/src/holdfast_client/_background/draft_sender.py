@@ -211,7 +211,7 @@ class DraftSender:
         try:
             await call(update.draft.scope, request(), options, request)
             update.note_success()
-        except (Unavailable, OutcomeUnknown):
+        except Unavailable, OutcomeUnknown:
             raise
         except HoldfastError as error:
             update.note_refusal(error.problem, error)
@@ -224,7 +224,7 @@ class DraftSender:
 
         try:
             reply = await call(updates[0].draft.scope.unfenced(), request(), options, request)
-        except (Unavailable, OutcomeUnknown):
+        except Unavailable, OutcomeUnknown:
             raise
         except HoldfastError as error:
             self._send_separately(updates, is_route_served=error.status in (400, 401, 413))

@@ -1,12 +1,10 @@
 """The exceptions and values that decide how a run ends."""
 
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 from .. import _checks as check
 from .._errors import HoldfastError, StepMisuse, is_never_stored
-
-Error = TypeVar("Error", bound=BaseException)
 
 
 class Fail(Exception):
@@ -63,7 +61,7 @@ class Suspension:
     """If True, the task also wakes when its children have finished."""
 
 
-def find_error(error: BaseException, kind: type[Error]) -> Error | None:
+def find_error[Error: BaseException](error: BaseException, kind: type[Error]) -> Error | None:
     """Returns `error` if it is a `kind`, or else the first such member of an exception group."""
     if isinstance(error, kind):
         return error

@@ -8,12 +8,10 @@ import threading
 from collections.abc import Callable, Coroutine
 from concurrent.futures import Future, wait
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any
 
 from .._errors import logger
 from . import green
-
-Result = TypeVar("Result")
 
 is_current = contextvars.ContextVar("holdfast_background", default=False)
 """True in code that runs in the background thread."""
@@ -60,7 +58,7 @@ def soon(callback: Callable[..., object], *values: object) -> None:
     get_loop().call_soon_threadsafe(callback, *values, context=context)
 
 
-def spawn(work: Coroutine[Any, Any, Result]) -> asyncio.Task[Result]:
+def spawn[Result](work: Coroutine[Any, Any, Result]) -> asyncio.Task[Result]:
     """Starts a task in the running loop, and holds a reference to it until it ends."""
     task = asyncio.create_task(work)
     _tasks.add(task)
@@ -74,7 +72,9 @@ def cancel(task: asyncio.Task[Any]) -> None:
         task.get_loop().call_soon_threadsafe(task.cancel)
 
 
-def start(work: Callable[..., Coroutine[Any, Any, Result]], *values: object) -> Future[Result]:
+def start[Result](
+    work: Callable[..., Coroutine[Any, Any, Result]], *values: object
+) -> Future[Result]:
     """Runs the coroutine function in the background thread. Any thread can cancel the future."""
     future: Future[Result] = Future()
 

@@ -1,16 +1,15 @@
 # Generated from ../_async by scripts/make_sync.py. Do not edit.
 from collections.abc import Callable, Iterator
-from typing import Generic
 
 from .. import _checks as check
 from .._cluster import Scope
 from .._histories import Histories
 from .._operation import Options, given, read
-from .._rows import Event, Page, Row, load
+from .._rows import Event, Page, load
 from .call import call
 
 
-class Rows(Generic[Row]):
+class Rows[Row]:
     """Iterates over all matching rows, and fetches pages on demand. `limit` is the page size."""
 
     def __init__(

@@ -1,7 +1,7 @@
 """A chat is a session that belongs to one user, and each answer is a task in its lane."""
 
 from collections.abc import Awaitable, Callable, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from .._checks import MOST_ROWS
 from .._client import AsyncHoldfast
@@ -19,14 +19,12 @@ from ._values import Json
 RETENTION_MS = 60_000
 MOST_ATTEMPTS = 10  # For a request that conflicts with another one of the same chat.
 
-T = TypeVar("T")
-
 
 def has_ended(task: TaskChange) -> bool:
     return task.status not in ("queued", "running")
 
 
-async def until_undisturbed(work: Callable[[], Awaitable[T | None]]) -> T:
+async def until_undisturbed[T](work: Callable[[], Awaitable[T | None]]) -> T:
     """Repeats the work while it returns None, or another request changes the chat first."""
     is_busy = False
     for _ in range(MOST_ATTEMPTS):

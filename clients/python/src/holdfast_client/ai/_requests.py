@@ -50,7 +50,7 @@ async def read_json(request: Request, limit_bytes: int) -> Any:
         raise Refusal(400, "the body is incomplete") from None
     try:
         return json.loads(data, parse_float=_finite, parse_constant=_finite)
-    except (ValueError, RecursionError):  # An integer of over 4300 digits is a ValueError too.
+    except ValueError, RecursionError:  # An integer of over 4300 digits is a ValueError too.
         raise Refusal(400, "the body is not JSON") from None
 
 

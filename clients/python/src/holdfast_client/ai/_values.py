@@ -34,7 +34,7 @@ def is_same(a: object, b: object) -> bool:
     if isinstance(a, dict) and isinstance(b, dict):
         return a.keys() == b.keys() and all(is_same(each, b[name]) for name, each in a.items())
     if isinstance(a, list) and isinstance(b, list):
-        return len(a) == len(b) and all(map(is_same, a, b))
+        return len(a) == len(b) and all(map(is_same, a, b, strict=True))
     return isinstance(a, bool) == isinstance(b, bool) and a == b
 
 

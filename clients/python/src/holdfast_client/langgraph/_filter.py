@@ -19,7 +19,7 @@ def _is_equal(a: Any, b: Any) -> bool:
     if isinstance(a, dict) and isinstance(b, dict):
         return a.keys() == b.keys() and all(_is_equal(a[name], b[name]) for name in a)
     if isinstance(a, list) and isinstance(b, list):
-        return len(a) == len(b) and all(map(_is_equal, a, b))
+        return len(a) == len(b) and all(map(_is_equal, a, b, strict=True))
     return isinstance(a, bool) == isinstance(b, bool) and bool(a == b)
 
 

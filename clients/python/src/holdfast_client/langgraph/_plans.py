@@ -7,7 +7,7 @@ works with the blocking and the asyncio client.
 from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterator, Sequence
 from contextlib import AbstractAsyncContextManager, nullcontext
 from dataclasses import dataclass
-from typing import Any, Generic, NamedTuple, TypeAlias, TypeVar
+from typing import Any, NamedTuple
 from urllib.parse import quote
 
 from .. import AsyncHoldfast, Holdfast
@@ -15,8 +15,6 @@ from .._async.call import call as acall
 from .._cluster import Scope
 from .._operation import Operation, encode, transaction_of, with_query
 from .._sync.call import call
-
-T = TypeVar("T")
 
 
 class Write(NamedTuple):
@@ -101,16 +99,16 @@ class Embed(Call):
 
 
 @dataclass(frozen=True)
-class Found(Generic[T]):
+class Found[T]:
     """Wraps a result that a Listing yields to its consumer, to distinguish it from a request."""
 
     value: T
 
 
-Request: TypeAlias = Read | Get | Scan | Commit | Delete | Call
-Plan: TypeAlias = Generator[Request, Any, T]
-Listing: TypeAlias = Generator[Request | Found[T], Any, None]
-Slot: TypeAlias = Callable[[Request], AbstractAsyncContextManager[object]]
+type Request = Read | Get | Scan | Commit | Delete | Call
+type Plan[T] = Generator[Request, Any, T]
+type Listing[T] = Generator[Request | Found[T], Any]
+type Slot = Callable[[Request], AbstractAsyncContextManager[object]]
 """Returns the context manager that a request holds while it runs, to limit concurrency."""
 
 
@@ -158,7 +156,7 @@ async def _asend(hf: AsyncHoldfast, request: Request) -> object:
     return None
 
 
-def _advance(listing: Listing[T], outcome: object) -> Request | Found[T] | None:
+def _advance[T](listing: Listing[T], outcome: object) -> Request | Found[T] | None:
     try:
         if isinstance(outcome, Exception):
             return listing.throw(outcome)
@@ -167,7 +165,7 @@ def _advance(listing: Listing[T], outcome: object) -> Request | Found[T] | None:
         return None
 
 
-def iterate(hf: Holdfast, listing: Listing[T]) -> Iterator[T]:
+def iterate[T](hf: Holdfast, listing: Listing[T]) -> Iterator[T]:
     outcome: object = None
     while (step := _advance(listing, outcome)) is not None:
         if isinstance(step, Found):
@@ -180,7 +178,7 @@ def iterate(hf: Holdfast, listing: Listing[T]) -> Iterator[T]:
             outcome = error
 
 
-async def aiterate(
+async def aiterate[T](
     hf: AsyncHoldfast, listing: Listing[T], slot: Slot = nullcontext
 ) -> AsyncIterator[T]:
     outcome: object = None
@@ -196,15 +194,15 @@ async def aiterate(
             outcome = error
 
 
-def _result_of(plan: Plan[T]) -> Listing[T]:
+def _result_of[T](plan: Plan[T]) -> Listing[T]:
     yield Found((yield from plan))
 
 
-def run(hf: Holdfast, plan: Plan[T]) -> T:
+def run[T](hf: Holdfast, plan: Plan[T]) -> T:
     [result] = iterate(hf, _result_of(plan))
     return result
 
 
-async def arun(hf: AsyncHoldfast, plan: Plan[T], slot: Slot = nullcontext) -> T:
+async def arun[T](hf: AsyncHoldfast, plan: Plan[T], slot: Slot = nullcontext) -> T:
     [result] = [found async for found in aiterate(hf, _result_of(plan), slot)]
     return result

@@ -3,12 +3,9 @@
 import threading
 from collections import OrderedDict
 from collections.abc import Callable
-from typing import Generic, TypeVar
-
-T = TypeVar("T")
 
 
-class Recent(Generic[T]):
+class Recent[T]:
     """A bounded map that evicts the least recently set entries."""
 
     def __init__(self, most: int, size_of: Callable[[T], int] = lambda _: 1) -> None:

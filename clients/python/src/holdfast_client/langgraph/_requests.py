@@ -3,13 +3,11 @@
 from base64 import b64decode
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from .._operation import Operation, with_query
 from ._layout import just_after
 from ._plans import Commit, Plan, Read, Write
-
-T = TypeVar("T")
 
 MIB = 1 << 20
 MOST_OPERATIONS = 256
@@ -21,7 +19,7 @@ PAGE_BYTES = 3 * MIB // 2
 OPERATION_BYTES = 2048
 
 
-def _batches_of(
+def _batches_of[T](
     elements: Iterable[T], most_bytes: int, size_of: Callable[[T], tuple[int, int]]
 ) -> Iterator[list[T]]:
     """Splits `elements` into transactions. `size_of` returns an element's operations and bytes."""
@@ -40,7 +38,7 @@ def _batches_of(
 
 
 @dataclass(frozen=True)
-class Row(Generic[T]):
+class Row[T]:
     key: str
     value: T
     revision: int

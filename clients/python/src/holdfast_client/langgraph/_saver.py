@@ -3,7 +3,7 @@
 import copy
 import os
 from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 from langchain_core.runnables import RunnableConfig
 from langgraph.checkpoint.base import (
@@ -30,8 +30,6 @@ from ._reader import Reader
 from ._select import Selection
 from ._threads import Thread, delete_idle, delete_thread, list_threads
 from ._writer import Writer
-
-T = TypeVar("T")
 
 
 class HoldfastSaver(BaseCheckpointSaver[str]):
@@ -64,7 +62,7 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
         """Returns a shallow copy, so that a copied graph shares the connections and caches."""
         return copy.copy(self)
 
-    def prepare(
+    def prepare[T](
         self,
         task: Task | AsyncTask,
         input: T,
@@ -77,7 +75,7 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
         """
         return run(self._hf, prepare(self._hf.namespace, self.serde, task, input, config))
 
-    async def aprepare(
+    async def aprepare[T](
         self,
         task: Task | AsyncTask,
         input: T,
@@ -205,12 +203,12 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
         saver._async_hf = task.client
         return saver
 
-    def _run(self, config: RunnableConfig, plan: Plan[T]) -> T:
+    def _run[T](self, config: RunnableConfig, plan: Plan[T]) -> T:
         attempt = attempt_of(config)
         with self._limiter.slot(thread_id_of(config)):
             return run(self._hf if attempt is None else attempt.client.as_sync(), plan)
 
-    async def _arun(self, config: RunnableConfig, plan: Plan[T]) -> T:
+    async def _arun[T](self, config: RunnableConfig, plan: Plan[T]) -> T:
         attempt = attempt_of(config)
         async with self._limiter.aslot(thread_id_of(config)):
             hf = self._async_hf if attempt is None else attempt.client.as_async()

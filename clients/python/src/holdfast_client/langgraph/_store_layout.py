@@ -1,7 +1,6 @@
 """The keys and values of the store's items, which the TypeScript client shares."""
 
 from collections.abc import Sequence
-from typing import TypeVar
 from urllib.parse import unquote
 
 from langgraph.store.base import Item
@@ -14,7 +13,6 @@ ROOT = "lg-store/"
 LONGEST_KEY = 384
 
 Namespace = tuple[str, ...]
-Memory = TypeVar("Memory", bound=Item)
 
 _check_name = check.rule(lambda name: isinstance(name, str), "a string")
 
@@ -69,7 +67,7 @@ def labels_of(key: str) -> Namespace | None:
     return tuple(map(_label_of, segments))
 
 
-def memory_of(kind: type[Memory], row: ItemRow) -> Memory:
+def memory_of[Memory: Item](kind: type[Memory], row: ItemRow) -> Memory:
     match row.value:
         case {"namespace": list(labels), "key": str(key), "value": value}:
             times = {"created_at": row.created_at, "updated_at": row.updated_at}

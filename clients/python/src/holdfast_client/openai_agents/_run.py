@@ -4,7 +4,7 @@ import asyncio
 import inspect
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 from agents import ModelResponse, RunConfig, RunHooks, Session
 from agents.run import CallModelData, ModelInputData
@@ -15,8 +15,6 @@ from ._rounds import Rounds
 
 # How long running tools may take after their task was cancelled. The nodes wait for 30 s.
 STOPPED_TOOLS_S = 20
-
-T = TypeVar("T")
 
 
 class AgentRun(RunHooks[Any]):
@@ -40,7 +38,7 @@ class AgentRun(RunHooks[Any]):
             if name.startswith("on_") and name not in vars(AgentRun):
                 setattr(self, name, getattr(hooks, name))
 
-    async def execute(
+    async def execute[T](
         self, given: Any, session: Session, history: Deferred, run: Callable[..., Awaitable[T]]
     ) -> T:
         """`given` is a list of items, or a RunState."""
@@ -101,7 +99,7 @@ class AgentRun(RunHooks[Any]):
             run.must_release = True
             raise Release
 
-    async def _finishing_its_round(self, running: asyncio.Task[T]) -> T:
+    async def _finishing_its_round[T](self, running: asyncio.Task[T]) -> T:
         """Awaits the run. If the task is cancelled, its running tools may finish and be stored."""
         try:
             return await asyncio.shield(running)

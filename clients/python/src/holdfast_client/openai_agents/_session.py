@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Awaitable, Callable
-from typing import Any, Self, TypeVar, cast
+from typing import Any, Self, cast
 
 from agents import RunConfig, RunHooks, RunState, SessionSettings, TResponseInputItem
 
@@ -13,8 +13,6 @@ from ._deferred import Deferred
 from ._log import Log
 from ._rounds import Rounds
 from ._run import AgentRun
-
-T = TypeVar("T")
 
 LIMIT: check.Shape = {"limit": check.integer(-(2**63))}
 
@@ -84,7 +82,7 @@ class HoldfastSession:
         return session
 
     @classmethod
-    async def run(
+    async def run[T](
         cls,
         task: Task | AsyncTask,
         input: str | list[TResponseInputItem] | RunState[Any, Any],

@@ -4,7 +4,7 @@ import asyncio
 import json
 from collections.abc import AsyncGenerator, AsyncIterator
 from contextlib import aclosing
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, cast
 
 import pydantic_ai as ai
 from pydantic import ValidationError
@@ -28,8 +28,6 @@ from ..ai._calls import is_call
 from ..ai._log import Log
 from ..ai._values import Message, Part
 from ._durability import HoldfastDurability, durable, listen
-
-T = TypeVar("T")
 
 SDK_VERSION: Final = 6
 MODEL_EVENTS = (ai.PartStartEvent, ai.PartDeltaEvent, ai.PartEndEvent, ai.FinalResultEvent)
@@ -183,7 +181,7 @@ class _Chat:
                 turn.stream.add(chunk)
 
 
-def _closing(iterator: AsyncIterator[T]) -> aclosing[AsyncGenerator[T]]:
+def _closing[T](iterator: AsyncIterator[T]) -> aclosing[AsyncGenerator[T]]:
     return aclosing(cast(AsyncGenerator[T], iterator))
 
 

@@ -86,7 +86,7 @@ class Snapshot:
             return False
         try:
             new = _flatten(self._deps)
-            return len(old) != len(new) or not all(map(_is_same, old, new))
+            return len(old) != len(new) or not all(map(_is_same, old, new, strict=True))
         except Exception:
             logger.debug("deps cannot be compared", exc_info=True)
             return False

@@ -63,7 +63,7 @@ def _in_zone(value: datetime, key: str) -> datetime | None:
     """
     try:
         local = value.astimezone(ZoneInfo(key))
-    except (ZoneInfoNotFoundError, ValueError, OverflowError, OSError):
+    except ZoneInfoNotFoundError, ValueError, OverflowError, OSError:
         return None
     return local if local.utcoffset() == value.utcoffset() else None
 

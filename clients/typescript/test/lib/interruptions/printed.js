@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import ts from 'typescript'
+import ts from '@typescript/typescript6'
 
 import { TOP } from '../project.js'
 

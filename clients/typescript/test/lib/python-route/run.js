@@ -6,29 +6,28 @@ import { join } from 'node:path'
 import { PATIENCE_MS } from '../cluster.js'
 import { PACKAGE } from '../project.js'
 
-// A pattern that matches the runner's own <root> would select all tests.
-const except = (pattern) => `^(?!<root>|.*(${pattern}))`
 // These observe the TypeScript client's hook, or do not use the route.
 const NOT_OF_ROUTE = 'search is lazy|search reads 4 MiB|AG-UI|aguiHandler|released route|code of docs|types check'
 
-/** By file, a pattern for the tests that depend most on the route. The others mainly test the worker. */
+/** By file, patterns that select the tests that depend most on the route. The others mainly test the worker. */
 export const CORE = {
-  ai: except(`${NOT_OF_ROUTE}|8000 tokens|JWT|(?<!^send), while the leader`),
-  'ai-failures': 'task is cancelled|queued answer|without a result|shows no error|only the task has|second tab',
-  'ai-model': '.',
-  'ai-outages': 'told of the wait',
-  'ai-pages': except(`${NOT_OF_ROUTE}|released transport`),
-  'ai-progress': 'without a worker|deletes the further|has expired',
-  'chat-routes': except(NOT_OF_ROUTE),
-  'chat-search': except(NOT_OF_ROUTE),
+  ai: { except: '8000 tokens|JWT|(?<!^send), while the leader' },
+  'ai-failures': { only: 'task is cancelled|queued answer|without a result|shows no error|only the task has|second tab' },
+  'ai-model': {},
+  'ai-outages': { only: 'told of the wait' },
+  'ai-pages': { except: 'released transport' },
+  'ai-progress': { only: 'without a worker|deletes the further|has expired' },
+  'chat-routes': {},
+  'chat-search': {},
 }
 
-/** `loaders` has the URLs of further module hooks. */
-export function runWithPythonRoute(file, { pattern = except(NOT_OF_ROUTE), loaders = [], env } = {}) {
-  const flags = [...loaders, new URL('hooks.js', import.meta.url)].map((url) => `--experimental-loader=${url}`)
+/** `hooks` has the URLs of further module hooks. */
+export function runWithPythonRoute(file, { only = '.', except = NOT_OF_ROUTE, hooks = [], env } = {}) {
+  const flags = [...hooks, new URL('hooks.js', import.meta.url)].map((url) => `--import=${url}`)
+  flags.push(`--test-name-pattern=${only}`, `--test-skip-pattern=${NOT_OF_ROUTE}|${except}`)
   const { status, stdout, stderr } = spawnSync(
     process.execPath,
-    [...flags, '--test-reporter=tap', `--test-name-pattern=${pattern}`, join(PACKAGE, `test/full/${file}.test.js`)],
+    [...flags, '--test-reporter=tap', join(PACKAGE, `test/full/${file}.test.js`)],
     {
       env: { ...process.env, HOLDFAST_TEST_ROUNDS: '0', ...env },
       encoding: 'utf8',
