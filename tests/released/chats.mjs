@@ -23,6 +23,9 @@ const [phase, agent_id] = process.argv.slice(2)
 const release = Number(process.argv[4])
 const hf = new Holdfast({ onError() {} }) // Providers reject some stopped chats. The checks below see each failed task.
 
+// From the second such result, an unfinished answer is stored in several parts.
+const LARGE_RESULT = 'r'.repeat(30_000)
+
 /** The chats with reasoning models, by id. */
 const reasoning = new Map()
 const { api } = await serve(chatHandler(hf, { agent_id, user: () => 'ada' }))
@@ -34,10 +37,24 @@ function executed(name, value) {
   return value
 }
 
+/** The first part of the long answer is an event after the question, and the others are items. */
+async function countStoredParts() {
+  const items = await hf.items.list({ prefix: `ai-answers/${long.id}/` }).toArray()
+  return (await hf.sessions.get(long.id)).event_count - 1 + items.length
+}
+
 function generate(context) {
-  const tools = { pay: toolOf(() => executed('pay', 'receipt'), { needsApproval: true }) }
-  const reply = ({ question, results, prompt }) => {
-    if (question === 'stop' || (question === 'half' && phase === 'begin')) return text('Half', never)
+  const tools = {
+    pay: toolOf(() => executed('pay', 'receipt'), { needsApproval: true }),
+    read: toolOf((_, { toolCallId }) => executed(toolCallId, LARGE_RESULT)),
+  }
+  const reply = async ({ question, results, prompt }) => {
+    // The worker would otherwise store several results in one write.
+    if (question === 'long' && phase === 'begin') await until(async () => (await countStoredParts()) === results.length)
+    if (question === 'long' && results.length < 3) {
+      return executed(`model/long/${prompt.length}`, calls(`read/${results.length}`))
+    }
+    if (question === 'stop' || (['half', 'long'].includes(question) && phase === 'begin')) return text('Half', never)
     const parts = question === 'pay' && results.length === 0 ? calls('pay') : text(`${question} ${prompt.length}`)
     return executed(`model/${question}/${prompt.length}`, parts)
   }
@@ -157,6 +174,7 @@ async function continueEachStop(name) {
 }
 
 const [answered, approval, half, stopped] = await Promise.all(['answered', 'approval', 'half', 'stopped'].map(open))
+const long = release >= 9 && (await open('long'))
 // These chats are most of a fixture, so releases 4 to 6 omit them.
 const services = (release === 3 || release >= 7) && !process.env.SKIP_REASONING_CHATS ? SERVICES : []
 if (phase === 'begin') {
@@ -166,6 +184,10 @@ if (phase === 'begin') {
   void stopped.sendMessage({ text: 'stop' })
   await Promise.all([half.shows('Half'), stopped.shows('Half')])
   await stop(stopped)
+  if (long) {
+    void long.sendMessage({ text: 'long' })
+    await long.shows('Half')
+  }
   await Promise.all(services.map(stopAtEachChunk))
 } else {
   await answered.sendMessage({ text: 'b', messageId: answered.messages[2].id })
@@ -174,9 +196,17 @@ if (phase === 'begin') {
   await assertTexts(approval, ['pay', 'pay 3'])
   assert.equal(callIn(approval.lastMessage).output, 'receipt')
   await assertTexts(half, ['half', 'half 1'])
+  if (long) {
+    await assertTexts(long, ['long', 'long 7'])
+    assert.deepEqual(
+      long.lastMessage.parts.flatMap(({ output }) => output ?? []),
+      Array(3).fill(LARGE_RESULT),
+    )
+  }
   await stopped.sendMessage({ text: 'C' })
   await assertTexts(stopped, ['stop', 'Half', 'C', 'C 3'])
   await Promise.all(services.map(continueEachStop))
 }
-await worker.close()
+// A worker that closes would store the long answer in one piece.
+if (!long || phase === 'finish') await worker.close()
 process.exit(0) // Some answers of the first phase never end.

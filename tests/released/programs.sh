@@ -44,7 +44,12 @@ unfinished.py        py        4
 unfinished_agents.py agents    5
 threads.mjs          threads   5
 memories.mjs         memories  6
-memories.py          memories  6'
+memories.py          memories  6
+chats.py             chats-py  9
+graphs.mjs           trim-js   9
+graphs.py            trim-py   9
+rounds.mjs           round-js  9
+rounds.py            round-py  9'
 
 # run_programs NAME PHASE PREFIX RELEASE: against the node at $url. Prints the name of each body that they execute.
 run_programs() {
@@ -53,7 +58,7 @@ run_programs() {
         [[ -n $program && $4 -ge $first ]] || continue
         command=(python "$top/tests/released/$program")
         [[ $program == *.py ]] || command=(node "$work/$1/tests/released/$program")
-        HOLDFAST_ENDPOINTS=$url PYTHONPATH=$work/$1/python PYTHONDONTWRITEBYTECODE=1 \
+        HOLDFAST_ENDPOINTS=$url PYTHONPATH=$work/$1/python:$top/clients/python/tests PYTHONDONTWRITEBYTECODE=1 \
             timeout --foreground "$patience_s" "${command[@]}" "$2" "$3-$prefix" "$4" </dev/null ||
             fail "$program failed in the phase $2, with the $1 clients and the data of release $4"
     done <<<"$programs_table"
@@ -63,8 +68,8 @@ run_programs() {
 each_ran_once() {
     # Chats have 8 bodies, and the graphs of each language 11. Release 4 adds six tasks with five each. Release 5 adds two
     # families with eight, two agents with seven, one with one, and two tools of threads. Release 6 adds an agent with five,
-    # and release 7 a thread with two tools.
-    local n=$(($1 < 4 ? 30 : $1 < 5 ? 60 : $1 < 6 ? 93 : $1 < 7 ? 98 : 100)) repeated
+    # and release 7 a thread with two tools. Release 9 adds a chat with seven, two graphs with one, and two agents with three.
+    local n=$(($1 < 4 ? 30 : $1 < 5 ? 60 : $1 < 6 ? 93 : $1 < 7 ? 98 : $1 < 9 ? 100 : 115)) repeated
     repeated=$(sort "${@:2}" | uniq -d)
     [ -z "$repeated" ] || fail "these bodies ran twice: $repeated"
     [ "$(sort "${@:2}" | wc -l)" -eq $n ] || fail "$n bodies should have run, but these did: $(sort "${@:2}")"

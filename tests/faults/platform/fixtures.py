@@ -109,14 +109,11 @@ def for_each(test, names):
 
 
 class FixedCluster(Cluster):
-    """Nodes n1, n2 and so on, on fixed ports and with one adjustable clock.
+    """Nodes n1, n2 and so on, on fixed ports and with one adjustable clock."""
 
-    `preloads` is the build directory that has clock_shift.so.
-    """
-
-    def __init__(self, run, build, preloads, has_tls=False):
+    def __init__(self, run, build, has_tls=False):
         super().__init__(run, build, has_tls=has_tls)
-        self._library = preloads / "tests/lib/faults/clock_shift.so"
+        self._library = build / "tests/lib/faults/clock_shift.so"
         require(self._library.exists(), f'{self._library} is missing: run "make preloads"')
         self._clock = self.directory / "clock"
         self._clock.touch()
@@ -168,7 +165,7 @@ class Fixture(FixedCluster):
         file = FOLDER / f"{name}.tar.xz"
         subprocess.run(["tar", "--no-same-owner", "-xf", file, "-C", run.directory], check=True)
         self.facts = json.loads((run.directory / "facts.json").read_text())
-        super().__init__(run, build, build, has_tls="token" in self.facts)
+        super().__init__(run, build, has_tls="token" in self.facts)
         self.token = self.facts.get("token")
         self.ca = self.cli("tls", "ca", self.authority) if self.authority else None
         self.set_clock(self.facts["time"] + 5)  # Nothing in the fixture has expired by then.

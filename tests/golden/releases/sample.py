@@ -1,13 +1,15 @@
 """The requests that fill a fixture, and the reads whose responses it records."""
 
+import asyncio
+
 from fixtures import create_once
-from harness import eventually
+from harness import eventually, require_equal
 
 HOUR_MS = 3_600_000
 LONG_MS = 10**9
 LEASE_MS = 300_000
 # The feature levels that introduced what the sample uses.
-TASKS, STEPS, CHILDREN = 2, 4, 5
+TASKS, STEPS, CHILDREN, SUSPECTS = 2, 4, 5, 8
 
 
 class Writer:
@@ -145,6 +147,40 @@ async def lose_worker(write):
     await eventually(is_queued_again, "the lost worker's lease has ended")
 
 
+async def write_suspects(write):
+    """Two tasks lose their workers in all attempts. A third worker gets only one of them."""
+    task = {"max_attempts": 2, "backoff_ms": 1}
+    await create(write, "fatal", {"id": "suspect1", **task}, {"id": "suspect2", **task})
+    for _ in range(3):  # Each registration ends the previous one.
+        await write("PUT", "agents/fatal/instances/one", {"ttl_ms": LEASE_MS})
+        await asyncio.sleep(0.1)
+        worker = await Worker.start(write, "fatal")
+    require_equal(len(worker.held), 1, "the number of suspects that a worker holds")
+
+
+async def write_kept_effects(write):
+    """A retry leaves a task that has committed its effects after its cancellation."""
+    await create(write, "paying", {"id": "paid"})
+    worker = await Worker.start(write, "paying")
+    await write("POST", "tasks/paid/cancel")
+    await worker.post("paid", "fail", error={"type": "effects-kept", "message": "committed"})
+    require_equal((await write("POST", "tasks/paid/retry"))["status"], "cancelled", "its status")
+
+
+async def run_schedule_in_session(write):
+    """Its run is in the session's lane, and a later task does not replace it."""
+
+    async def has_run():
+        return (await write("GET", "schedules/remind"))["last_at"]
+
+    task = {"agent_id": "idle", "session_id": "s0"}
+    schedule = {"cron": "@every 1s", "task": task}
+    await write("PUT", "schedules/remind", schedule)
+    await eventually(has_run, "the schedule has run")
+    await write("PUT", "schedules/remind", {**schedule, "paused": True})
+    await create(write, "idle", {**task, "id": "question", "when_busy": "replace"})
+
+
 async def wait_for_maintenance(client):
     async def is_removed():
         return (await client.get("tasks/brief", expect=(200, 404, 410))).status != 200
@@ -175,6 +211,10 @@ async def fill(client, level):
         await write_schedules(write)
         await lose_worker(write)
         await wait_for_maintenance(client)
+    if level >= SUSPECTS:
+        await write_suspects(write)
+        await write_kept_effects(write)
+        await run_schedule_in_session(write)
 
 
 async def read(client, level):

@@ -131,12 +131,25 @@ def vectors():
     yield Request(200, "POST", "search/items", search)
 
 
+def users():
+    """A PUT keeps the user that it omits, and a request for another user is refused."""
+    task = {"id": "owned", "agent_id": "desk", "user_id": "u-8", "delay_ms": DAY_MS}
+    yield Request(201, "PUT", "items/owned?user_id=u-8", 1)
+    yield Request(200, "PUT", "items/owned", 2)
+    yield Request(201, "PUT", "sessions/owned", {"user_id": "u-8"})
+    yield Request(200, "PUT", "sessions/owned", {"state": {"a": 1}})
+    yield Request(409, "PUT", "sessions/owned", {"user_id": "u-9"})
+    yield Request(201, "POST", "tasks", {"tasks": [task]})
+    yield Request(409, "POST", "tasks", {"tasks": [{**task, "user_id": "u-9"}]})
+
+
 # By the first feature level whose programs accept them.
 GROUPS = {
     1: (namespaces, sessions, event_logs, items, transactions),
     2: (tasks,),
     3: (agent_settings,),
     6: (vectors,),
+    8: (users,),
 }
 
 
