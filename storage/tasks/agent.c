@@ -31,7 +31,8 @@ enum status agent_read_counts(struct txn *txn, uint64_t agent, struct agent_coun
 static enum status count_by_status(struct txn *txn, uint64_t namespace_id, struct slice id,
                                    enum task_status which, uint64_t *n)
 {
-    struct key prefix = key_task_index_prefix(namespace_id, TASK_BY_AGENT_STATUS + which, id);
+    struct key prefix =
+        key_task_index_prefix(namespace_id, TASK_BY_AGENT_STATUS + (unsigned)which, id);
     struct cursor *cursor;
     struct slice payload;
     struct slice found;
