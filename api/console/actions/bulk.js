@@ -93,3 +93,9 @@ function confirmBulk(ns, agent, { kind, status, total, revision, error, isPartia
 export function bulkButton(ns, agent, selection, label, style = '') {
 	return selection.total > 0 && actionButton(label, { right: `write:${ns}`, style }, () => confirmBulk(ns, agent, selection))
 }
+
+/** For the heading of a card whose tasks are all selected. @param {string} ns @param {Agent} agent @param {TaskSelection} selection */
+export function bulkLink(ns, agent, selection) {
+	const tasks = selection.total === 1 ? '1 task' : `all ${number(selection.total)}`
+	return bulkButton(ns, agent, selection, `${KINDS[selection.kind].verb} ${tasks}…`, 'link')
+}

@@ -4,7 +4,7 @@ import {
 	pathIn, read, readPage, shares, since, sum, table
 } from '../kit.js'
 import { limitButton, resumeButton } from '../actions/agent.js'
-import { bulkButton } from '../actions/bulk.js'
+import { bulkButton, bulkLink } from '../actions/bulk.js'
 import { reasonOf } from './task-words.js'
 
 /** @param {string} task @param {Child} text */
@@ -78,7 +78,7 @@ function failuresCard({ ns, params }, agent, revision, reading) {
 		})
 	return card(
 		'Failures',
-		bulkButton(ns, agent, { ...failed, total: agent.failed, revision }, `Retry all ${number(agent.failed)}…`, 'link'),
+		bulkLink(ns, agent, { ...failed, total: agent.failed, revision }),
 		loaded(reading, summary => [
 			rows.length > 0 ? groups(summary) : h('p.loading', 'No task has failed.'),
 			!summary.failures.complete && incomplete()

@@ -4,7 +4,7 @@ import {
 	read, readPage, switcher, time
 } from '../kit.js'
 import { limitButton, pauseButton, scheduleButton } from '../actions/agent.js'
-import { bulkButton } from '../actions/bulk.js'
+import { bulkButton, bulkLink } from '../actions/bulk.js'
 import { agentSummary } from './agent-summary.js'
 import { taskPanel } from './task.js'
 import { STATUSES, progressOf, taskLink } from './task-words.js'
@@ -30,8 +30,8 @@ function tasks({ ns, params }, agent, revision, status) {
 		id: it => it.id,
 		selected: params.task,
 		tools: [
-			status === 'failed' && bulkButton(ns, agent, { ...all, kind: 'retry' }, `Retry all ${number(all.total)}…`, 'link'),
-			hasEnded && bulkButton(ns, agent, { ...all, kind: 'purge' }, `Delete all ${number(all.total)}…`, 'link')
+			status === 'failed' && bulkLink(ns, agent, { ...all, kind: 'retry' }),
+			hasEnded && bulkLink(ns, agent, { ...all, kind: 'purge' })
 		],
 		columns: [
 			['Task', it => [taskLink(it.id), h('span.detail', it.type)], 'name'],

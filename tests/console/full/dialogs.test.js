@@ -116,7 +116,7 @@ test('a bulk retry continues after the stored steps', async () => {
   const post = await startTask(cluster, ns, { id: 't', agent_id: 'bot' })
   await post('steps', { name: 'pay' })
   await post('fail', { retry: false })
-  assert.match(await open('agents?ns=NS&id=bot', 'Retry all'), /with stored steps continues after them/)
+  assert.match(await open('agents?ns=NS&id=bot', 'Retry 1 task…'), /with stored steps continues after them/)
   await confirm()
   const { status, steps } = await task('t')
   assert.deepEqual({ status, steps }, { status: 'queued', steps: 1 })
