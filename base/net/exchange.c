@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <strings.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <curl/curl.h>
 
@@ -283,6 +284,11 @@ static enum status read_trusted(struct exchange_client *client, const char *url,
     return status;
 }
 
+static bool lacks_ca_store(const struct exchange_client *client)
+{
+    return client->ca_store != NULL && access(client->ca_store, F_OK) != 0;
+}
+
 /* Unlike the curl program, libcurl ignores SSL_CERT_FILE and SSL_CERT_DIR. They are read here. */
 static void set_ca_store(struct run *run)
 {
@@ -291,8 +297,11 @@ static void set_ca_store(struct run *run)
     struct curl_blob cas;
 
     if (client->ca_store != NULL) {
-        SET(client->curl, CURLOPT_CAINFO, client->ca_store);
-        SET(client->curl, CURLOPT_PROXY_CAINFO, client->ca_store);
+        /* With a missing file, libcurl fails before it learns whether the server speaks TLS. */
+        const char *file = lacks_ca_store(client) ? NULL : client->ca_store;
+
+        SET(client->curl, CURLOPT_CAINFO, file);
+        SET(client->curl, CURLOPT_PROXY_CAINFO, file);
     }
     if (directory != NULL) {
         SET(client->curl, CURLOPT_CAPATH, directory);
@@ -446,6 +455,11 @@ static enum status settle(struct run *run, CURLcode code)
     if (code == CURLE_PEER_FAILED_VERIFICATION && run->ca_error.status != STATUS_OK) {
         return error_set(run->error, STATUS_INVALID, "%s; SSL_CERT_FILE was ignored: %s", run->why,
                          run->ca_error.text);
+    }
+    if (code == CURLE_PEER_FAILED_VERIFICATION && run->client->options.ca.data == NULL &&
+        run->client->options.ca_file == NULL && lacks_ca_store(run->client)) {
+        return error_set(run->error, STATUS_INVALID, "%s; this host has no CA file \"%s\"",
+                         run->why, run->client->ca_store);
     }
     if (code != CURLE_OK) {
         return error_set(run->error, status_from_curl(code), "%s",
