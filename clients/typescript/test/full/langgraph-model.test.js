@@ -12,8 +12,7 @@ import { Fail, Release } from 'holdfast-client'
 import { HoldfastSaver } from 'holdfast-client/langgraph'
 
 import { Cluster, rounds, until } from '../lib/cluster.js'
-
-for (const name of Object.keys(process.env)) if (/^LANG(CHAIN|SMITH)_/.test(name)) delete process.env[name] // No traces.
+import '../lib/langgraph.js'
 
 const { Command, MemorySaver, MessagesAnnotation, START, StateGraph, entrypoint, interrupt } = langgraph
 const hf = (await Cluster.start({ size: 1 })).client()
