@@ -58,6 +58,8 @@ jobs:
         run: |
           micromamba create -q -y -p /opt/languages --override-channels -c conda-forge nodejs=26 "python=$(cat .python-version)"
           ln -s /opt/languages/bin/node /opt/languages/bin/np[mx] /opt/languages/bin/python3 /usr/local/bin
+          micromamba create -q -y -p /opt/newest-python --override-channels -c conda-forge python=3.15
+          ln -s /opt/newest-python/bin/python3.15 /usr/local/bin
       # Objects, released programs, the linters' results and the fuzzers' corpus. An entry cannot change, so each run saves a new one.
       - uses: actions/cache/restore@v4
         id: cache
