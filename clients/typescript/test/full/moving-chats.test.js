@@ -203,6 +203,20 @@ test('chats move from PostgreSQL', async (t) => {
     assert.match(foreign.error.message, /another user/)
     const titles = (await hf.sessions.list().toArray()).map(({ metadata }) => metadata.title)
     assert.deepEqual(titles.sort(), ['More', 'Title "20'])
+
+    // chat-30 and chat-40 have not moved. chat-21 belongs to another user, whose old rows must stay.
+    const pages = ['chat-20', 'chat-30'].map((id) => new Page({ id, transport }))
+    for (const page of pages) await page.resumeStream()
+    for (const page of pages) await page.transport.clear()
+    await new HoldfastChats(transport).delete('chat-40')
+    const foreignDelete = transport.fetch(`${transport.api}?chat=chat-21&chat_action=delete`, { method: 'DELETE' })
+    await assert.rejects(foreignDelete, /another user/)
+    for (const id of ['chat-20', 'chat-30', 'chat-40']) {
+      const reloaded = new Page({ id, transport })
+      await reloaded.resumeStream()
+      assert.deepEqual([reloaded.error, plain(reloaded.messages)], [undefined, []], id)
+    }
+    assert.equal((await oldTexts('chat-21')).length, 20)
   })
 })
 
