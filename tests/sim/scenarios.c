@@ -259,6 +259,25 @@ static void far_standby_does_not_delay_failover(const struct stage *s)
                    3 * SIM_ELECTION_MS);
 }
 
+/* The leader dies before the standby has heard of its promotion. Only two of the four voters know
+ * that they vote, so the election needs the standby's vote (docs/internals/libraft.md, rule 10). */
+static void unaware_voter_votes(const struct stage *s)
+{
+    const struct member_change promotion = {
+        .kind = MEMBER_CHANGE_ROLE, .name = "s3", .wanted = MEMBER_VOTER};
+    uint64_t since_ms = sim_now_ms(s->sim);
+
+    cluster_ask_change(s->cluster, 0, &promotion);
+    while (!cluster_is_voter(s->cluster, 3) && keep_waiting(s, since_ms, "the promotion")) {
+    }
+    cluster_isolate(s->cluster, 3);
+    cluster_run(s->cluster, SIM_HEARTBEAT_MS);
+    cluster_heal(s->cluster);
+    cluster_isolate(s->cluster, 0); /* Otherwise its connection would still deliver the news. */
+    cluster_crash(s->cluster, 0);
+    report(s, "ms until the next commit", (double)await_next_term(s));
+}
+
 /* --- Changing the leader --- */
 
 static void succession_at_distance(const struct stage *s)
@@ -415,6 +434,7 @@ static const struct scenario scenarios[] = {
     {SCRIPT(far_member_catches_up), "001", 80, .mbit_per_s = 100},
     {SCRIPT(killed_region_is_replaced), "00112", 80, .mbit_per_s = 100},
     {SCRIPT(silent_region_is_replaced), "00112", 80, .mbit_per_s = 100},
+    {SCRIPT(unaware_voter_votes), "0001", 80, 100, .n_standbys = 1},
 };
 
 _Static_assert(sizeof scenarios / sizeof *scenarios == SCENARIOS, "the header counts them");

@@ -5,7 +5,7 @@
 
 #include "tests/sim/sim.h"
 
-#define SCENARIOS 15u
+#define SCENARIOS 16u
 
 struct scenario_run {
     unsigned number; /* Below SCENARIOS. */
