@@ -319,6 +319,25 @@ static void handover_succeeds_at_once(const struct stage *s)
     expect_at_least(s, "of 10 handovers succeed at the first attempt", n_succeeded, ROUNDS);
 }
 
+/* Node 0 misses the election of its successor, and believes for a while that it still leads. Its
+ * reads must not be confirmed by voters of the next term (docs/internals/libraft.md, rule 16). */
+static void deposed_leader_reads(const struct stage *s)
+{
+    const uint64_t term = cluster_term(s->cluster, 0);
+    uint64_t since_ms;
+
+    load_set(s->cluster, 1, &light_load);
+    start_load(s, 0, &(struct load){.reads_per_s = 1000});
+    since_ms = sim_now_ms(s->sim);
+    SIM_EXPECT(s->sim, cluster_hand_over(s->cluster, 1), "%s", "the handover does not begin");
+    while (cluster_term(s->cluster, 1) == term && keep_waiting(s, since_ms, "the election")) {
+    }
+    cluster_mute(s->cluster, 0, true);
+    report(s, "ms until the next commit", (double)await_next_term(s));
+    cluster_run(s->cluster, SETTLE_MS);
+    cluster_mute(s->cluster, 0, false);
+}
+
 /* After two changes, the leader's search begins beyond all entries that node 0 could not commit. */
 static void conflict_is_repaired_quickly(const struct stage *s)
 {
@@ -435,6 +454,7 @@ static const struct scenario scenarios[] = {
     {SCRIPT(killed_region_is_replaced), "00112", 80, .mbit_per_s = 100},
     {SCRIPT(silent_region_is_replaced), "00112", 80, .mbit_per_s = 100},
     {SCRIPT(unaware_voter_votes), "0001", 80, 100, .n_standbys = 1},
+    {SCRIPT(deposed_leader_reads), "100", 80, .mbit_per_s = 100},
 };
 
 _Static_assert(sizeof scenarios / sizeof *scenarios == SCENARIOS, "the header counts them");

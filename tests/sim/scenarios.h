@@ -5,7 +5,7 @@
 
 #include "tests/sim/sim.h"
 
-#define SCENARIOS 16u
+#define SCENARIOS 17u
 
 struct scenario_run {
     unsigned number; /* Below SCENARIOS. */
