@@ -150,7 +150,8 @@ def chats(output: Output) -> Rows:
 
 @from_parts("turns")
 def turns(output: Output) -> Rows:
-    title = f"64 clients, {output.cell('Holdfast', 'events before')} events already stored"
+    events = output.cell("Holdfast", "events before")
+    title = f"64 clients, {events} events already stored, three rounds"
     yield title, "Holdfast", f"{output.find(POSTGRES)} with a synchronous standby"
     for title, column, places, divisor in (
         ("turns per second", "turns/s", 0, 1),
@@ -200,7 +201,6 @@ def light(output: Output) -> Rows:
     yield "disk", "turns per second", "Holdfast: median, ms", "p99", f"{theirs}: median, ms", "p99"
     for disk, title, load in (
         ("strict", "60", "strict, 60/s"),
-        ("", "60, for six minutes, one run", "strict, 60/s, for 360 s"),
         ("", "250", "strict, 250/s"),
         ("lenient", "60", "lenient, 60/s"),
         ("", "250", "lenient, 250/s"),
@@ -434,25 +434,6 @@ def floor(output: Output) -> Rows:
     yield "load", "the floor, per second", *titles
     for row in LOADS:
         yield row, *(output.cell(row, column) for column in ("requests/s", *costs))
-
-
-@from_parts("variants")
-def variants(output: Output) -> Rows:
-    yield (
-        "Holdfast with 512 MiB, three rounds",
-        "turns per second",
-        "disk requests per turn and node",
-    )
-    for row in (
-        "no change",
-        "three nodes",
-        "a local archive",
-        "random idempotency keys",
-        "tasks retained for a day",
-    ):
-        requests = output.cell(row, "disk requests per turn", 1)
-        title = "default settings" if row == "no change" else row
-        yield title, output.cell(row, "turns/s, 64 clients"), requests
 
 
 @from_parts("search")
