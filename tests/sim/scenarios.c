@@ -259,8 +259,8 @@ static void far_standby_does_not_delay_failover(const struct stage *s)
                    3 * SIM_ELECTION_MS);
 }
 
-/* The leader dies before the standby has heard of its promotion. Only two of the four voters know
- * that they vote, so the election needs the standby's vote (docs/internals/libraft.md, rule 10). */
+/* The leader dies before the standby has heard of its promotion. The other two voters are no
+ * majority of four, so the election needs the standby (docs/internals/libraft.md, rule 10). */
 static void unaware_voter_votes(const struct stage *s)
 {
     const struct member_change promotion = {
