@@ -184,6 +184,22 @@ async def test_rule_36_a_renewal_and_a_release_wait_for_neither_calls_nor_acquis
     assert (len(fake.requests), count_outcomes(waiting)) == (PLACES, {"pending": 3 * PLACES})
 
 
+async def test_rule_2_a_lock_of_15_s_survives_if_all_responses_suddenly_take_almost_5_s(fake):
+    lock, _release = await hold(fake, fake.client().as_async(), 15_000)
+    requests = serve(fake, lambda _: DONE | {"wait_ms": 4999})
+    await fake.tick(31_000)
+    assert (len(requests), lock.lost.is_set()) == (6, False)
+
+
+async def test_rule_2_a_renewal_waits_a_third_of_the_ttl_for_a_frozen_node_then_less(fake):
+    lock, _release = await hold(fake, fake.client().as_async(), 15_000)
+    await fake.tick(14_000)
+    attempts = [await fake.take(RENEW), await fake.take(RENEW), await fake.answer(RENEW, DONE)]
+    await fake.tick(2000)
+    assert [each.at_ms for each in attempts] == [5000, 10_000, 14_000]
+    assert not lock.lost.is_set()
+
+
 async def test_rule_2_after_slow_responses_a_lock_leaves_a_frozen_node_after_half_its_ttl(fake):
     lock, _release = await hold(fake, await slowed_client(fake, 7000), 12_000)
     await fake.tick(10_000)

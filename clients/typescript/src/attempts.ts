@@ -112,6 +112,13 @@ function refusalOf(endpoint: string, response: HttpResponse, body: Uint8Array): 
   }
 }
 
+export interface RetryOptions {
+  /** For the requests of a lock or an instance. */
+  affinity?: Affinity
+  /** The first attempt waits this long for a response, even if the cluster has been fast so far. */
+  first_patience_ms?: number
+}
+
 interface AttemptOptions {
   wait_ms?: number
   end?: number
@@ -124,6 +131,7 @@ interface AttemptOptions {
 
 export class Attempts {
   readonly #affinity: Affinity | undefined
+  readonly #first_patience_ms: number
   readonly #most_patience_ms: number
   readonly #cluster: Cluster
   readonly #signal: AbortSignal | undefined
@@ -138,11 +146,13 @@ export class Attempts {
   #held: Gate | undefined
 
   /** A caller that passes a gate to `send` must call `leaveGate` in the end. */
-  constructor(cluster: Cluster, signal: AbortSignal | undefined, deadline_ms = Infinity, affinity?: Affinity) {
+  constructor(cluster: Cluster, signal: AbortSignal | undefined, deadline_ms = Infinity, options: RetryOptions = {}) {
+    const { affinity, first_patience_ms = 0 } = options
     cluster.checkEndpoints()
     this.#cluster = cluster
     this.#signal = signal
     this.#affinity = affinity
+    this.#first_patience_ms = first_patience_ms
     // If the node is frozen, there must be time left for another.
     this.#most_patience_ms = Math.floor(Math.min(deadline_ms / 2, affinity?.most_patience_ms ?? Infinity))
     this.#index = this.#firstIndex
@@ -153,7 +163,8 @@ export class Attempts {
   }
 
   get #patience_ms(): number {
-    return Math.min(this.#cluster.responseTimes.patience_ms, this.#most_patience_ms)
+    const least_ms = this.#failures === 0 ? this.#first_patience_ms : 0
+    return Math.min(Math.max(this.#cluster.responseTimes.patience_ms, least_ms), this.#most_patience_ms)
   }
 
   get endpoint(): string {

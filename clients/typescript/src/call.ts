@@ -1,6 +1,7 @@
 // One call: its attempts until one is answered, or its deadline.
 import * as is from './arguments.js'
-import { Attempts, QUEUED, TOO_LATE, isFailure, textOf, type Failure, type Outcome } from './attempts.js'
+import { Attempts, QUEUED, TOO_LATE, isFailure, textOf } from './attempts.js'
+import type { Failure, Outcome, RetryOptions } from './attempts.js'
 import type { Cluster, Scope } from './cluster.js'
 import {
   Aborted,
@@ -14,7 +15,6 @@ import {
 import type { Gate } from './gate.js'
 import { runInside } from './hooks.js'
 import { withQuery, type Operation } from './operation.js'
-import type { Affinity } from './patience.js'
 import { changeIn, isFromNode, mayBeValue } from './replies.js'
 import { now } from './time.js'
 import type { HttpRequest, HttpResponse } from './transport.js'
@@ -38,7 +38,7 @@ interface Fallback {
   accept: (body: unknown) => boolean
 }
 
-export interface SendOptions extends ReadOptions, WriteOptions {
+export interface SendOptions extends ReadOptions, WriteOptions, RetryOptions {
   /** Replaces the operation before each attempt but the first. Only for those without a key. */
   renew?: () => Operation
   /** Called after each attempt that has failed, with the time at which it began. */
@@ -49,8 +49,6 @@ export interface SendOptions extends ReadOptions, WriteOptions {
   background?: boolean
   /** Where it waits if many requests are in flight. By default, only background writes are not among the `calls`. */
   queue?: 'calls' | 'background' | 'locks' | 'none'
-  /** For the requests of a lock or an instance. */
-  affinity?: Affinity
   /** The caller needs only the outcome, so the body is not parsed unless a hook can see it. */
   ignoreBody?: boolean
   fallback?: Fallback
@@ -154,7 +152,7 @@ async function sendWithRetries<Body>(
   const idempotency_key = first.kind === 'write' ? (options.idempotency_key ?? cluster.uuid()) : undefined
   const path = barePathOf(cluster, first)
   const facts: CallFacts = { method: first.method, path, may_be_executed: false, idempotency_key }
-  const attempts = new Attempts(cluster, signal, deadline_ms, options.affinity)
+  const attempts = new Attempts(cluster, signal, deadline_ms, options)
   const end = now() + deadline_ms + (first.extension_ms ?? first.wait_ms ?? 0)
   const gate = gateOf(cluster, first, options)
   let failure: Failure | undefined

@@ -51,7 +51,9 @@ const isLoss = (error: unknown): boolean => error instanceof NotFound || error i
 
 async function renew(scope: Scope, key: string, ttl_ms: number, lease: Lease, signal?: AbortSignal): Promise<void> {
   const began = now()
-  const options = { signal, background: true, queue: 'locks', affinity: lease.affinity } as const
+  // If the cluster has just become slow, an early retry would queue again from the end, and could cost the lock.
+  const first_patience_ms = Math.floor(ttl_ms / 3)
+  const options = { signal, background: true, queue: 'locks', affinity: lease.affinity, first_patience_ms } as const
   await call(scope, build.touchItem(key, { ttl_ms, if_match: lease.token }), options)
   lease.since = began
 }

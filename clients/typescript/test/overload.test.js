@@ -172,6 +172,23 @@ test("rule 36: a lock's renewal and release wait for neither calls, outcomes nor
   assert.equal(fake.requests.filter(({ line }) => !/instances/.test(line)).length, 2 * PLACES)
 })
 
+test('rule 2: a lock of 15 s survives if all responses suddenly take almost 5 s', async (t) => {
+  const fake = new Fake(t)
+  const { lock } = await hold(fake, 15_000)
+  const requests = serve(fake, () => ({ status: 204, wait_ms: 4999 }))
+  await fake.tick(31_000)
+  assert.deepEqual([requests.length, lock.signal.aborted], [6, false])
+})
+
+test('rule 2: a renewal waits a third of the TTL for a frozen node, and less for a second one', async (t) => {
+  const fake = new Fake(t)
+  const { lock } = await hold(fake, 15_000)
+  await fake.tick(14_000)
+  const attempts = [await fake.take(RENEW), await fake.take(RENEW), await fake.answer(RENEW, { status: 204 })]
+  await fake.tick(2000)
+  assert.deepEqual([attempts.map(({ at_ms }) => at_ms), lock.signal.aborted], [[5000, 10_000, 14_000], false])
+})
+
 test('rule 2: after slow responses, a lock leaves a frozen node after half of its TTL', async (t) => {
   const fake = new Fake(t)
   await slowDown(fake, 7000)

@@ -99,6 +99,7 @@ class Attempts:
         self.key = key
         self.may_be_executed = False
         self._affinity = affinity = operation.affinity
+        self._first_patience_ms = operation.first_patience_ms
         self._most_patience_ms = math.inf if affinity is None else affinity.most_patience_ms
         self._index = self._first_index()
         self._is_timed = True
@@ -120,7 +121,9 @@ class Attempts:
         return self.cluster.current if index is None else index
 
     def _patience_ms(self) -> int:
-        return int(min(self.cluster.response_times.patience_ms(), self._most_patience_ms))
+        least_ms = self._first_patience_ms if self._failures == 0 else 0
+        patience_ms = max(self.cluster.response_times.patience_ms(), least_ms)
+        return int(min(patience_ms, self._most_patience_ms))
 
     @property
     def endpoint(self) -> Endpoint:

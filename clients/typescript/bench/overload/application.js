@@ -49,7 +49,10 @@ export async function receive() {
 export const holdLock = () =>
   new Promise((resolve, reject) => {
     hf.lock(`locks/${number}`, { ttl_ms: LOCK_TTL_MS }, ({ signal }) => {
-      signal.addEventListener('abort', () => counts.locks_lost++)
+      signal.addEventListener('abort', () => {
+        counts.locks_lost++
+        console.error(signal.reason.message)
+      })
       resolve()
       return forever
     }).catch(reject)

@@ -15,7 +15,9 @@ from .._time import Backoff, now
 
 def renewal_of(lock: Lock, ttl_ms: float, affinity: Affinity) -> Operation:
     touch = build.touch_item(lock.key, {"ttl_ms": ttl_ms, "if_match": lock.token}, {})
-    return replace(touch, queue="locks", affinity=affinity)
+    # If the cluster has just become slow, an early retry would queue again from the end, and could
+    # cost the lock.
+    return replace(touch, queue="locks", affinity=affinity, first_patience_ms=ttl_ms / 3)
 
 
 async def _renew(scope: Scope, operation: Operation) -> float | None:
