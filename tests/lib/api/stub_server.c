@@ -80,16 +80,18 @@ static bool answer(const struct client *client, const struct stub_step *step)
     const char *body = step->body == NULL ? "" : step->body;
     const bool is_marked =
         step->fields != NULL && strstr(step->fields, "Holdfast-Revision") != NULL;
+    /* Read before sending: once the test has its response, it may free the script. */
+    const bool is_cut = step->conduct == STUB_CUT;
     struct buffer text = BUFFER_EMPTY;
     ssize_t n;
 
-    buffer_append_format(
-        &text, "HTTP/1.1 %u X\r\n%s%sContent-Length: %zu\r\n\r\n%s", step->status,
-        step->fields == NULL ? "" : step->fields, is_marked ? "" : "Holdfast-Revision: 0\r\n",
-        strlen(body) + (step->conduct == STUB_CUT || step->conduct == STUB_STALL), body);
+    buffer_append_format(&text, "HTTP/1.1 %u X\r\n%s%sContent-Length: %zu\r\n\r\n%s", step->status,
+                         step->fields == NULL ? "" : step->fields,
+                         is_marked ? "" : "Holdfast-Revision: 0\r\n",
+                         strlen(body) + (is_cut || step->conduct == STUB_STALL), body);
     n = send(client->fd, text.data, text.size, MSG_NOSIGNAL);
     buffer_close(&text);
-    return n >= 0 && step->conduct != STUB_CUT;
+    return n >= 0 && !is_cut;
 }
 
 /* Let the test's function answer a request. False if the connection is to be closed. */
