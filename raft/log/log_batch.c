@@ -156,9 +156,14 @@ static uint64_t extent_of(struct slice bytes)
     if (read_header(bytes, &batch)) {
         return batch.size;
     }
-    while (n < n_claimed && header_end(++n) <= bytes.size) {
-        const struct log_batch_entry entry = log_batch_entry_at(bytes, n - 1);
+    while (n < n_claimed) {
+        struct log_batch_entry entry;
 
+        n++;
+        if (header_end(n) > bytes.size) {
+            break;
+        }
+        entry = log_batch_entry_at(bytes, n - 1);
         if (entry.term == 0 || entry.type == 0 || entry.type > LAST_ENTRY_TYPE) {
             break;
         }

@@ -22,7 +22,8 @@ static enum status take_node(struct slice *list, struct listed_node *node, struc
 {
     struct slice rest = *list;
     const uint8_t *equals = memchr(list->data, '=', list->size);
-    struct slice before = slice_of(list->data, equals == NULL ? 0 : (size_t)(equals - list->data));
+    const size_t n_before = equals == NULL ? 0 : (size_t)(equals - list->data);
+    struct slice before = slice_of(list->data, n_before);
     struct slice name;
     struct slice ignored;
     struct slice text;
@@ -35,7 +36,7 @@ static enum status take_node(struct slice *list, struct listed_node *node, struc
     }
     memcpy(node->name, name.data, name.size);
     node->name[name.size] = '\0';
-    rest = slice_from(*list, (size_t)(equals - list->data) + 1);
+    rest = slice_from(*list, n_before + 1);
     (void)word_list_next(&rest, &text); /* A missing word leaves @text empty, which fails below. */
     if (address_parse(text, ADDRESS_REMOTE, 0, &address, error) != STATUS_OK) {
         return error_prefix(error, "initial cluster");

@@ -357,6 +357,7 @@ static void send_pulls(struct drafts *drafts)
         queue_push(&drafts->pulled, &pull->link);
         drafts->n_pulled++;
     }
+    // NOLINTNEXTLINE(clang-analyzer-core.StackAddressEscape): each pull has left @drafts.
     (void)drop_pulls(&needless, 0);
 }
 

@@ -150,6 +150,7 @@ static void get_entries(struct wire_reader *reader, struct raft_append_entries *
         struct slice data;
 
         entry->term = wire_get_u64(reader);
+        // NOLINTNEXTLINE(*.EnumCastOutOfRange): measure_entries() has checked the type.
         entry->type = wire_get_u8(reader);
         data = wire_get_bytes(reader);
         entry->batch = append->entries[0].batch == NULL ? batch : append->entries[0].batch;
@@ -305,6 +306,7 @@ bool message_encode(const struct raft_message *message, unsigned *entry, struct 
 enum status message_decode(struct slice bytes, struct raft_message *message)
 {
     struct wire_reader reader = wire_reader_of(bytes);
+    // NOLINTNEXTLINE(*.EnumCastOutOfRange): the switch rejects an unknown type.
     struct raft_message read = {.type = wire_get_u8(&reader)};
 
     switch (read.type) {

@@ -71,6 +71,7 @@ unsigned decoder_get_known(struct decoder *decoder, unsigned limit, const char *
 
     if (value >= limit) {
         decoder_refuse(decoder, STATUS_UNSUPPORTED, refusal);
+        return 0;
     }
     return decoder->reader.failed ? 0 : value;
 }

@@ -259,6 +259,7 @@ static void the_leader_refuses_a_reserved_kind_of_change(void **state)
 
     (void)state;
     for (unsigned kind = MEMBER_CHANGE_REPLACE + 1; kind < MEMBER_CHANGE_ACCEPT_TIME; kind++) {
+        // NOLINTNEXTLINE(*.EnumCastOutOfRange): the reserved kinds have no names.
         assert_int_equal(outcome_of_change(&held, kind), STATUS_PERMISSION);
         assert_int_equal(cluster_change(held.f.cluster)->reason, MEMBER_REASON_VERSION);
     }

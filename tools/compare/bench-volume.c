@@ -103,6 +103,7 @@ static void delay(fuse_req_t request, off_t offset, size_t size, bool is_write)
 /* In this file, a reply fails only if the kernel no longer waits for it. */
 static void reply(const struct delayed *delayed)
 {
+    // NOLINTBEGIN(*.EnumCastOutOfRange): libfuse's enum is a set of flags.
     struct fuse_bufvec data = FUSE_BUFVEC_INIT(delayed->facts.size);
 
     if (delayed->facts.is_write) {
@@ -110,6 +111,7 @@ static void reply(const struct delayed *delayed)
         return;
     }
     data.buf[0].flags = FUSE_BUF_IS_FD | FUSE_BUF_FD_SEEK;
+    // NOLINTEND(*.EnumCastOutOfRange)
     data.buf[0].fd = image;
     data.buf[0].pos = (off_t)delayed->facts.offset;
     (void)fuse_reply_data(delayed->request, &data, FUSE_BUF_NO_SPLICE);

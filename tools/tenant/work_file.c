@@ -21,7 +21,10 @@ enum status work_file_open(struct work_file *file, const char *directory, struct
     enum status status = STATUS_OK;
 
     *file = (struct work_file){.directory = directory};
-    if (fd < 0 || unlink(path) != 0 || (file->stream = fdopen(fd, "w+")) == NULL) {
+    if (fd >= 0 && unlink(path) == 0) {
+        file->stream = fdopen(fd, "w+");
+    }
+    if (file->stream == NULL) {
         status = fail(file, "create", error);
     }
     if (status != STATUS_OK && fd >= 0) {

@@ -116,6 +116,7 @@ static void kill_node(const struct fixture *f, const char *words)
     long pid;
 
     assert_true(find_line(f, words, false, command));
+    // NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): a process id fits.
     assert_int_equal(sscanf(command, " kill -9 %ld", &pid), 1);
     assert_int_equal(kill((pid_t)pid, SIGKILL), 0);
 }
@@ -173,6 +174,7 @@ static void nobody_leads_when_two_are_killed(void **state)
 static bool runs(const char *command, const char *expected)
 {
     char line[LINE_BYTES] = "";
+    // NOLINTNEXTLINE(bugprone-command-processor,*.GenericTaint): the test runs the printed command.
     FILE *output = popen(command, "r");
 
     assert_non_null(output);

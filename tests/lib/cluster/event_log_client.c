@@ -81,6 +81,7 @@ static void take_draft(struct event_log_client *client, const char *data)
     int start = 0;
 
     assert_int_equal(
+        // NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): a part's number fits.
         sscanf(data, "{\"id\":\"%63[^\"]\",\"from\":%u,\"parts\":[%n", id, &from, &start), 2);
     assert_true(start > 0);
     if (strcmp(id, client->draft_id) != 0 || from == 0) {

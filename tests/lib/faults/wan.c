@@ -43,6 +43,7 @@ uint64_t wan_command(struct wan *wan, const char *format, ...)
     va_end(arguments);
     if (dprintf(fileno(wan->socket), "%s\n", command) < 0 ||
         fgets(response, sizeof response, wan->socket) == NULL ||
+        // NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): it was printed as a u64.
         sscanf(response, "ok %" SCNu64, &number) != 1) {
         fail_msg("bench-wan: %s: %s", command, response);
     }

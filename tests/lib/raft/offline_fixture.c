@@ -28,6 +28,7 @@ void offline_fixture_run(const char *format, const char *path)
     char command[256];
 
     (void)snprintf(command, sizeof command, format, path, path);
+    // NOLINTNEXTLINE(bugprone-command-processor): the tests write the commands.
     assert_int_equal(system(command), 0);
 }
 

@@ -51,6 +51,7 @@ static int run(struct buffer *output, const char *format, ...)
     va_start(args, format);
     assert_true(vsnprintf(command, sizeof command, format, args) < MAX_COMMAND);
     va_end(args);
+    // NOLINTNEXTLINE(bugprone-command-processor): the test writes the command.
     pipe = popen(command, "re");
     assert_non_null(pipe);
     do {
@@ -216,6 +217,7 @@ static void every_released_problem_type_is_there_with_its_status(void **state)
     unsigned count = 0;
 
     (void)state;
+    // NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): an HTTP status fits.
     while (fscanf(problems, "%63s %u", name, &status) == 2) {
         enum problem problem = problem_find(slice_of_string(name));
 

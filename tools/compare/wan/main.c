@@ -41,6 +41,7 @@ static bool set_lines(struct network *network, unsigned from, unsigned to, const
 {
     double values[4];
 
+    // NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): the range is checked below.
     if (sscanf(arguments, "%lf %lf %lf %lf", &values[0], &values[1], &values[2], &values[3]) != 4) {
         return false;
     }
@@ -87,6 +88,7 @@ static enum status execute(struct network *network, const char *command, uint64_
     unsigned target;
     int used;
 
+    // NOLINTBEGIN(bugprone-unchecked-string-to-number-conversion): nine digits cannot overflow.
     if (sscanf(command, "tun %9u %255s", &from, word) == 2 && from < LINE_SITES) {
         return router_add(&network->router, from, word, error);
     }
@@ -104,6 +106,7 @@ static enum status execute(struct network *network, const char *command, uint64_
 
         return proxy_add(&network->proxy, &route, error);
     }
+    // NOLINTEND(bugprone-unchecked-string-to-number-conversion)
     if (strcmp(word, "bytes") == 0) {
         *number = sum_lines(network, from, to).carried_bytes;
     } else if (strcmp(word, "lost") == 0) {

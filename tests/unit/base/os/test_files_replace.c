@@ -24,7 +24,12 @@ int __wrap_access(const char *path, int mode);
 
 int __wrap_access(const char *path, int mode)
 {
-    if (failing_access > 0 && --failing_access == 0) {
+    const bool fails = failing_access == 1;
+
+    if (failing_access > 0) {
+        failing_access--;
+    }
+    if (fails) {
         errno = EIO;
         return -1;
     }

@@ -30,7 +30,8 @@ static void each_right_includes_what_it_says(void **state)
     assert_false(include("monitor backup read write", RIGHT_ADMIN, ""));
     assert_true(include("monitor read:a write:b", RIGHT_WRITE, "b"));
     assert_false(include("monitor read:a write:b", RIGHT_WRITE, "a"));
-    assert_false(include("admin", 0, "")); /* A route that names none. */
+    // NOLINTNEXTLINE(*.EnumCastOutOfRange): 0 stands for a route that names no right.
+    assert_false(include("admin", 0, ""));
     for (enum right right = RIGHT_FREE; right <= RIGHT_ADMIN; right++) {
         assert_true(include("admin", right, "shop"));
         assert_int_equal(include("", right, "shop"), right == RIGHT_FREE);

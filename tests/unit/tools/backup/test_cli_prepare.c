@@ -4,6 +4,7 @@
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -34,7 +35,7 @@ static _Atomic unsigned kill_countdown;
 
 static void count_down(void)
 {
-    if (kill_countdown > 0 && --kill_countdown == 0) {
+    if (kill_countdown > 0 && atomic_fetch_sub(&kill_countdown, 1) == 1) {
         (void)raise(SIGKILL);
     }
 }

@@ -59,6 +59,7 @@ static void assert_proposed(const char *line, const char *expected)
         "COMP_WORDS=(${COMP_LINE//:/ : }); [[ $COMP_LINE != *\" \" ]] || COMP_WORDS+=(\"\"); "
         "COMP_CWORD=$((${#COMP_WORDS[@]} - 1)); _holdfast; echo ${COMPREPLY[@]}'",
         directory, line);
+    // NOLINTNEXTLINE(bugprone-command-processor): the test needs a shell.
     bash = popen(command, "r");
     assert_non_null(bash);
     assert_non_null(fgets(found, sizeof found, bash));
