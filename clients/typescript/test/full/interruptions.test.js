@@ -122,7 +122,11 @@ const INTERRUPTIONS = {
     column: 'stop and retry',
     mayCancel: true,
     async run(cells) {
+      const paid = cells.map(({ gate }) => gate.payments.length)
       await stop(cells)
+      await Promise.all(cells.map((cell) => cell.resting()))
+      // A slow worker learns of the stop later, when another tool may be running.
+      for (const [i, cell] of cells.entries()) cell.unstoredTools.push(...cell.gate.payments.slice(paid[i]).slice(-1))
       await retry(cells)
     },
   },
