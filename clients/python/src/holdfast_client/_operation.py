@@ -40,10 +40,10 @@ class Operation:
     """The queue in which a non-urgent request waits while too many requests are in flight."""
     affinity: Affinity | None = None
     """Keeps the requests of one lock or worker instance at the same endpoint."""
-    first_patience_ms: float = 0
-    """The first attempt waits this long for a response, even if the cluster has been fast."""
     extension_ms: float = 0
     """If not 0, the call's deadline is extended by this time instead of by `wait_ms`."""
+    first_patience_ms: float = 0
+    """The first attempt waits this long for a response, even if the cluster has been fast."""
 
 
 def given(options: Options, name: str, default: Any = None) -> Any:
