@@ -191,12 +191,21 @@ async def test_rule_2_a_lock_of_15_s_survives_if_all_responses_suddenly_take_alm
     assert (len(requests), lock.lost.is_set()) == (6, False)
 
 
-async def test_rule_2_a_renewal_waits_a_third_of_the_ttl_for_a_frozen_node_then_less(fake):
-    lock, _release = await hold(fake, fake.client().as_async(), 15_000)
-    await fake.tick(14_000)
+@pytest.mark.parametrize(
+    ("ttl_ms", "times"),
+    [
+        (9300, [3100, 5100, 9100]),
+        (12_000, [4000, 7000, 11_000]),
+        (15_000, [5000, 10_000, 14_000]),
+        (18_000, [6000, 12_000, 16_000]),
+    ],
+)
+async def test_rule_2_a_lock_survives_two_frozen_nodes(fake, ttl_ms, times):
+    lock, _release = await hold(fake, fake.client().as_async(), ttl_ms)
+    await fake.tick(times[2])
     attempts = [await fake.take(RENEW), await fake.take(RENEW), await fake.answer(RENEW, DONE)]
-    await fake.tick(2000)
-    assert [each.at_ms for each in attempts] == [5000, 10_000, 14_000]
+    await fake.tick(ttl_ms + 1 - times[2])
+    assert [each.at_ms for each in attempts] == times
     assert not lock.lost.is_set()
 
 

@@ -8,6 +8,8 @@ import { Backoff, after, now, onAbort, sleep } from './time.js'
 import type { ItemRow } from './types.js'
 
 const RELEASE_MS = 5000
+// What a renewal's first attempt leaves for two more: the second waits 4 s for a frozen node, and the third gets 1 s.
+const RETRIES_MS = 5000
 
 export interface LockOptions {
   /** How long the lock outlives a holder that has died. It is renewed after each third of this time. */
@@ -52,7 +54,7 @@ const isLoss = (error: unknown): boolean => error instanceof NotFound || error i
 async function renew(scope: Scope, key: string, ttl_ms: number, lease: Lease, signal?: AbortSignal): Promise<void> {
   const began = now()
   // If the cluster has just become slow, an early retry would queue again from the end, and could cost the lock.
-  const first_patience_ms = Math.floor(ttl_ms / 3)
+  const first_patience_ms = Math.floor(Math.min(ttl_ms / 3, (2 * ttl_ms) / 3 - RETRIES_MS))
   const options = { signal, background: true, queue: 'locks', affinity: lease.affinity, first_patience_ms } as const
   await call(scope, build.touchItem(key, { ttl_ms, if_match: lease.token }), options)
   lease.since = began

@@ -180,14 +180,21 @@ test('rule 2: a lock of 15 s survives if all responses suddenly take almost 5 s'
   assert.deepEqual([requests.length, lock.signal.aborted], [6, false])
 })
 
-test('rule 2: a renewal waits a third of the TTL for a frozen node, and less for a second one', async (t) => {
-  const fake = new Fake(t)
-  const { lock } = await hold(fake, 15_000)
-  await fake.tick(14_000)
-  const attempts = [await fake.take(RENEW), await fake.take(RENEW), await fake.answer(RENEW, { status: 204 })]
-  await fake.tick(2000)
-  assert.deepEqual([attempts.map(({ at_ms }) => at_ms), lock.signal.aborted], [[5000, 10_000, 14_000], false])
-})
+for (const [ttl_ms, times] of [
+  [9300, [3100, 5100, 9100]],
+  [12_000, [4000, 7000, 11_000]],
+  [15_000, [5000, 10_000, 14_000]],
+  [18_000, [6000, 12_000, 16_000]],
+]) {
+  test(`rule 2: a lock of ${ttl_ms} ms survives two frozen nodes`, async (t) => {
+    const fake = new Fake(t)
+    const { lock } = await hold(fake, ttl_ms)
+    await fake.tick(times[2])
+    const attempts = [await fake.take(RENEW), await fake.take(RENEW), await fake.answer(RENEW, { status: 204 })]
+    await fake.tick(ttl_ms + 1 - times[2])
+    assert.deepEqual([attempts.map(({ at_ms }) => at_ms), lock.signal.aborted], [times, false])
+  })
+}
 
 test('rule 2: after slow responses, a lock leaves a frozen node after half of its TTL', async (t) => {
   const fake = new Fake(t)

@@ -12,12 +12,17 @@ from .._operation import Operation
 from .._patience import Affinity
 from .._time import Backoff, now
 
+# What a renewal's first attempt leaves for two more: the second waits 4 s for a frozen node, and
+# the third gets 1 s.
+RETRIES_MS = 5000
+
 
 def renewal_of(lock: Lock, ttl_ms: float, affinity: Affinity) -> Operation:
     touch = build.touch_item(lock.key, {"ttl_ms": ttl_ms, "if_match": lock.token}, {})
     # If the cluster has just become slow, an early retry would queue again from the end, and could
     # cost the lock.
-    return replace(touch, queue="locks", affinity=affinity, first_patience_ms=ttl_ms / 3)
+    patience_ms = min(ttl_ms / 3, 2 * ttl_ms / 3 - RETRIES_MS)
+    return replace(touch, queue="locks", affinity=affinity, first_patience_ms=patience_ms)
 
 
 async def _renew(scope: Scope, operation: Operation) -> float | None:
