@@ -10,7 +10,7 @@
 #include "base/core/memory.h"
 #include "base/core/wire.h"
 #include "raft/log/log_batch.h"
-#include "storage/schema/feature.h"
+#include "raft/model/identity.h"
 #include "tests/sim/cluster_private.h"
 
 #define SECTOR_BYTES LOG_BATCH_SECTOR_BYTES
@@ -45,7 +45,7 @@ void damage_save_notes(struct node *node)
     if (sim_now_ms(node->cluster->sim) % SAVE_MS < TICK_MS) {
         condition_sightings(agreement_condition(node->agreement), &node->notes.sightings);
     }
-    if (level < FEATURE_LEVEL_BASE) {
+    if (level < FEATURE_LEVEL_REACH) {
         return;
     }
     node->notes.level = MAX(node->notes.level, level); /* The identity file has it. */
@@ -189,10 +189,10 @@ static uint64_t read_tail(struct tail *tail, enum log_end_kind *kind)
     return index;
 }
 
-/* A node records no doubt before it has seen the cluster at the base level (LOG_END_REFUSE). */
+/* A node records no doubt before it has seen FEATURE_LEVEL_REACH (LOG_END_REFUSE). */
 static bool can_doubt(const struct node *node)
 {
-    return node->notes.level >= FEATURE_LEVEL_BASE;
+    return node->notes.level >= FEATURE_LEVEL_REACH;
 }
 
 static void shorten(struct node *node, uint64_t index, enum log_end_kind kind)
