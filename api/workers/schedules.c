@@ -10,6 +10,7 @@
 #include "api/workers/handlers.h"
 #include "api/workers/schedule_fields.h"
 #include "base/text/grammar.h"
+#include "storage/schema/feature.h"
 #include "storage/tasks/schedule.h"
 
 static enum status take_id(struct input *input, struct slice *id)
@@ -86,12 +87,11 @@ void schedule_delete(struct request *request)
 
 /* --- Reads --- */
 
-static void render_resolved(struct buffer *text, struct schedule_row row, unsigned feature_level,
-                            struct api_thread *thread)
+static void render_resolved(struct buffer *text, struct schedule_row row, struct api_thread *thread)
 {
     struct buffer task = BUFFER_EMPTY;
 
-    schedule_resolve_lane(&row, feature_level, &task);
+    schedule_resolve_lane(&row, FEATURE_LEVEL_BASE, &task);
     render_schedule(text, &row, api_schedule_time_ms(thread));
     buffer_close(&task);
 }
@@ -101,21 +101,17 @@ static void look_up(struct request *request, struct view *view)
     struct response response = {.status = 200};
     struct namespace_row ns;
     struct schedule_row row;
-    unsigned feature_level;
     enum status status;
 
     if (!page_namespace(request, view, &ns)) {
         return;
     }
-    status = view_feature_level(view, &feature_level);
-    if (status == STATUS_OK) {
-        status = view_schedule(view, ns.id, request->captures[0], &row);
-    }
+    status = view_schedule(view, ns.id, request->captures[0], &row);
     if (status != STATUS_OK) {
         page_fail(request, view, status);
         return;
     }
-    render_resolved(&response.body, row, feature_level, request->thread);
+    render_resolved(&response.body, row, request->thread);
     page_respond_row(request, view, row.revision, &response);
 }
 
@@ -134,33 +130,21 @@ void schedule_get(struct request *request)
     input_close(&input);
 }
 
-struct listing {
-    struct page *page;
-    unsigned feature_level;
-};
-
 static bool add_row(void *data, const struct schedule_row *row)
 {
-    const struct listing *listing = data;
-    struct page *page = listing->page;
+    struct page *page = data;
 
     if (!page_begin_row(page)) {
         return false;
     }
-    render_resolved(&page->response.body, *row, listing->feature_level, page->request->thread);
+    render_resolved(&page->response.body, *row, page->request->thread);
     return page_end_row(page);
 }
 
 static enum status walk(struct view *view, uint64_t namespace_id, struct page_query *query,
                         struct page *page)
 {
-    struct listing listing = {.page = page};
-    enum status status = view_feature_level(view, &listing.feature_level);
-
-    if (status != STATUS_OK) {
-        return status;
-    }
-    return view_schedules(view, namespace_id, query->order, &query->position, add_row, &listing);
+    return view_schedules(view, namespace_id, query->order, &query->position, add_row, page);
 }
 
 static void run_list(struct request *request, struct view *view)

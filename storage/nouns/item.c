@@ -11,7 +11,6 @@
 #include "base/core/mutation.h"
 #include "storage/json/jsontext.h"
 #include "storage/nouns/operations.h"
-#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/schema/old_levels.h"
 #include "storage/state/expiry.h"

@@ -5,7 +5,6 @@
 #include "storage/nouns/event.h"
 #include "storage/nouns/operations.h"
 #include "storage/nouns/session_index.h"
-#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/schema/old_levels.h"
 #include "storage/state/expiry.h"

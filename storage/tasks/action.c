@@ -6,7 +6,6 @@
 #include "storage/tasks/action.h"
 
 #include "base/core/mutation.h"
-#include "storage/schema/feature.h"
 #include "storage/schema/old_levels.h"
 #include "storage/schema/tasks/result.h"
 #include "storage/tasks/attempts.h"

@@ -8,7 +8,6 @@
  *
  * If any task is rejected, the state machine rolls back all writes. */
 #include "base/core/check.h"
-#include "storage/schema/feature.h"
 #include "storage/schema/old_levels.h"
 #include "storage/schema/tasks/new_task.h"
 #include "storage/schema/tasks/result.h"

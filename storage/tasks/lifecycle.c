@@ -2,7 +2,6 @@
 
 #include "base/core/check.h"
 #include "base/core/mutation.h"
-#include "storage/schema/feature.h"
 #include "storage/schema/old_levels.h"
 #include "storage/state/expiry.h"
 #include "storage/tasks/attempts.h"

@@ -1,6 +1,5 @@
 #include "storage/tasks/schedule.h"
 
-#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/schema/old_levels.h"
 #include "storage/state/change.h"

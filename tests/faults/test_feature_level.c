@@ -5,18 +5,19 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include <cmocka.h>
 
+#include "storage/schema/feature.h"
 #include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/soon.h"
 #include "tests/lib/load/under_load.h"
 
 #define EXIT_OUTDATED  5
-#define BASE_LEVEL     7
-#define EARLIER_LEVEL  8
-#define LATER_LEVEL    9
+#define EARLIER_LEVEL  FEATURE_LEVEL
+#define LATER_LEVEL    (FEATURE_LEVEL + 1)
 #define LEVEL          "holdfast_feature_level"
 #define JOINER         CLUSTER_NODES
 #define LOOKS_AT_LEVEL test_rounds(10, 20)
@@ -39,6 +40,15 @@ static void assert_stays_at(struct under_load *f, unsigned level)
         }
         pause_ms(100);
     }
+}
+
+/* From its next start, the third node holds the cluster at @level. */
+static void hold_at(struct under_load *f, unsigned level)
+{
+    static char flag[32];
+
+    (void)snprintf(flag, sizeof flag, "--feature-level=%u", level); /* Fits. */
+    f->cluster.nodes[2].extra[0] = flag;
 }
 
 /* --- Programs --- */
@@ -119,8 +129,7 @@ static void a_node_that_holds_back_holds_the_cluster(void **state)
 {
     struct under_load *f = *state;
 
-    f->cluster.nodes[2].extra[0] = "--feature-level";
-    f->cluster.nodes[2].extra[1] = "8";
+    hold_at(f, EARLIER_LEVEL);
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         under_load_install(f, i, later_program());
     }
@@ -137,8 +146,7 @@ static int setup_at_base_level(void **state)
     struct under_load *f = under_load_prepare();
 
     *state = f;
-    f->cluster.nodes[2].extra[0] = "--feature-level";
-    f->cluster.nodes[2].extra[1] = "7";
+    hold_at(f, FEATURE_LEVEL_BASE);
     assert_true(cluster_start(&f->cluster));
     under_load_begin(f);
     return 0;
@@ -148,7 +156,7 @@ static void a_cluster_serves_at_the_base_level_until_it_is_no_longer_held(void *
 {
     struct under_load *f = *state;
 
-    assert_stays_at(f, BASE_LEVEL);
+    assert_stays_at(f, FEATURE_LEVEL_BASE);
     under_load_goes_on(f);
     f->cluster.nodes[2].extra[0] = NULL;
     under_load_install(f, 2, NULL);
@@ -216,7 +224,7 @@ static void an_earlier_program_is_not_taken_in(void **state)
     assert_true(cluster_start_node(&f->cluster, JOINER));
     assert_true(process_await(&joiner->process));
     expect_log_soon(joiner,
-                    "the cluster uses feature level 9, but \"n4\" only supports levels up to 8");
+                    "the cluster uses feature level 10, but \"n4\" only supports levels up to 9");
     joiner->daemon = later_program();
     assert_true(cluster_start_node(&f->cluster, JOINER));
     assert_true(cluster_wait_node_ready(&f->cluster, JOINER));

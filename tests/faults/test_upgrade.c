@@ -16,6 +16,7 @@
 #include <cmocka.h>
 
 #include "base/net/authority_file.h"
+#include "raft/log/reached.h"
 #include "storage/schema/feature.h"
 #include "tests/lib/base/command_line.h"
 #include "tests/lib/base/patience.h"
@@ -108,7 +109,8 @@ static void expect_level(const struct cluster *cluster, unsigned level)
     }
 }
 
-static int setup(void **state)
+/* Everything except the start of the nodes. */
+static int setup_stopped(void **state)
 {
     struct fixture *f = calloc(1, sizeof *f);
     struct cluster *cluster;
@@ -130,10 +132,21 @@ static int setup(void **state)
     f->old =
         (struct command_line){.program = released.command_line, .directory = cluster->directory};
     f->new = (struct command_line){.directory = cluster->directory};
-    assert_true(cluster_start(cluster));
-    expect_level(cluster, FEATURE_LEVEL_BASE);
-    change_members(cluster);
-    sample_data_write(&f->data, "released", &cluster->nodes[0]);
+    return 0;
+}
+
+static int setup(void **state)
+{
+    struct fixture *f;
+
+    (void)setup_stopped(state); /* Always 0. */
+    f = *state;
+    if (f->load != NULL) {
+        assert_true(cluster_start(&f->load->cluster));
+        expect_level(&f->load->cluster, FEATURE_LEVEL_BASE);
+        change_members(&f->load->cluster);
+        sample_data_write(&f->data, "released", &f->load->cluster.nodes[0]);
+    }
     return 0;
 }
 
@@ -405,6 +418,86 @@ static void by_default_all_nodes_may_go_back(void **state)
     f->load->passed = true;
 }
 
+/* --- A cluster below the base level --- */
+
+/* Give the node this flag at its next start, or with NULL none. */
+static void set_flag(struct cluster_node *node, const char *flag)
+{
+    node->extra[2] = flag;
+}
+
+/* Upgrade one node. It stays unready and logs @advice, while the others keep serving. */
+static void upgrade_too_early(struct fixture *f, unsigned number, const char *advice)
+{
+    struct cluster *cluster = &f->load->cluster;
+
+    under_load_stop_node(f->load, number);
+    cluster->nodes[number].daemon = NULL;
+    set_flag(&cluster->nodes[number], NULL);
+    assert_true(cluster_start_node(cluster, number));
+    expect_log_soon(&cluster->nodes[number], advice);
+    assert_false(cluster_is_ready_within(cluster, number, 100));
+    under_load_goes_on(f->load);
+}
+
+static uint64_t reached_index(const struct cluster_node *node)
+{
+    char path[CLUSTER_MAX_PATH + 8];
+    uint64_t index;
+
+    (void)snprintf(path, sizeof path, "%s/raft", node->data_directory);
+    assert_int_equal(reached_read(path, &index, NULL), STATUS_OK);
+    return index;
+}
+
+static bool identity_has_this_version(void *data)
+{
+    const struct cluster_node *node = data;
+
+    return process_run("/dev/null", "grep -qF '\"" HOLDFAST_VERSION "' '%s/identity'",
+                       node->data_directory);
+}
+
+/* First a setting holds the level, and then the default delay. */
+static void below_the_base_level_an_upgraded_node_says_what_to_do(void **state)
+{
+    struct fixture *f = *state;
+    struct cluster *cluster;
+    char held[32];
+    uint64_t reached;
+
+    need_released_programs();
+    cluster = &f->load->cluster;
+    assert_int_equal(unsetenv("HOLDFAST_FEATURE_DELAY"), 0);
+    (void)snprintf(held, sizeof held, "--feature-level=%d", FEATURE_LEVEL_BASE - 1);
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        set_flag(&cluster->nodes[i], held);
+    }
+    assert_true(cluster_start(cluster));
+    under_load_begin(f->load);
+
+    upgrade_too_early(f, 0, "stop all nodes, remove any --feature-level");
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        set_flag(&cluster->nodes[i], NULL);
+        under_load_install(f->load, i, released.daemon);
+    }
+    reached = reached_index(&cluster->nodes[1]);
+    upgrade_too_early(f, 1, "or restart them with --feature-delay 0");
+    expect_level(cluster, FEATURE_LEVEL_BASE - 1);
+    /* The waiting voter still updates the files that detect the loss of its log. */
+    assert_true(reached_index(&cluster->nodes[1]) > reached);
+    assert_true(await_condition(identity_has_this_version, &cluster->nodes[1]));
+
+    for (unsigned i = 0; i < CLUSTER_NODES; i += 2) {
+        set_flag(&cluster->nodes[i], "--feature-delay=0");
+        under_load_install(f->load, i, released.daemon);
+    }
+    assert_true(cluster_wait_ready(cluster));
+    expect_level(cluster, FEATURE_LEVEL_BASE);
+    under_load_verify(f->load);
+    f->load->passed = true;
+}
+
 /* --- Stored schedules --- */
 
 #define DEFAULT "/v1/namespaces/default"
@@ -489,14 +582,13 @@ static const char *time_of_run(const json_t *tasks, size_t index)
     return strchr(text_at(json_array_get(tasks, index), "id"), '@');
 }
 
-/* The schedule "each" has one task for every run of "laneless", and has changed its lane once. The
- * clock cannot tell which runs to expect, because times that pass without a leader are skipped. */
+/* The schedule "each" has one task for every run of "laneless". The clock cannot tell which runs to
+ * expect, because times that pass without a leader are skipped. */
 static void assert_each_run_has_one_task(const struct cluster_node *node)
 {
     json_t *pages[2];
     const json_t *tasks;
     const json_t *expected;
-    const char *lane = "each";
     size_t first = 0;
 
     pages[0] = tasks_of(node, "each");
@@ -506,15 +598,10 @@ static void assert_each_run_has_one_task(const struct cluster_node *node)
     while (strcmp(time_of_run(expected, first), time_of_run(tasks, 0)) != 0) {
         first++;
     }
-    assert_string_equal(text_at(json_array_get(tasks, 0), "lane"), lane);
     for (size_t i = 0; i < json_array_size(tasks); i++) {
-        const char *found = text_at(json_array_get(tasks, i), "lane");
-
         assert_string_equal(time_of_run(tasks, i), time_of_run(expected, first + i));
-        lane = strcmp(found, "chat") == 0 ? "chat" : lane;
-        assert_string_equal(found, lane);
+        assert_string_equal(text_at(json_array_get(tasks, i), "lane"), "chat");
     }
-    assert_string_equal(lane, "chat");
     json_decref(pages[0]);
     json_decref(pages[1]);
 }
@@ -558,15 +645,14 @@ static void stored_schedules_lose_and_double_no_run(void **state)
 
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         await_two_runs(&nodes[i]);
-        assert_tasks(&nodes[i], "remind", "chat:question remind:run ");
+        assert_tasks(&nodes[i], "remind", "chat:question chat:run ");
         under_load_install(f->load, i, NULL);
     }
     expect_level(&f->load->cluster, FEATURE_LEVEL);
     await_two_runs(&nodes[0]);
 
     assert_each_run_has_one_task(&nodes[0]);
-    /* The task that waits in the old lane is not replaced by the first one in the new lane. */
-    assert_tasks(&nodes[0], "remind", "chat:question remind:run chat:run ");
+    assert_tasks(&nodes[0], "remind", "chat:question chat:run ");
     assert_tasks(&nodes[0], "apart", "own:run ");
     assert_tasks(&nodes[0], "plain", "plain:run ");
     under_load_verify(f->load);
@@ -771,6 +857,8 @@ int main(void)
         TEST(both_versions_keep_equal_states_at_the_base_level),
         TEST(nodes_are_upgraded_one_by_one_and_may_go_back_until_the_level_rises),
         TEST(by_default_all_nodes_may_go_back),
+        cmocka_unit_test_setup_teardown(below_the_base_level_an_upgraded_node_says_what_to_do,
+                                        setup_stopped, teardown),
         TEST(stored_schedules_lose_and_double_no_run),
         TEST(it_is_encrypted_and_closed_while_clients_write),
         TEST(its_snapshot_and_its_archive_are_restored),

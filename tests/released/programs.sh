@@ -25,9 +25,9 @@ add_current_clients() {
 # add_released_clients COMMIT: under the name "released". They use the frameworks that are installed for the current version.
 add_released_clients() {
     mkdir "$work/source"
-    git -C "$top" archive "$1" clients | tar -x -C "$work/source"
+    git -C "$top" archive "$1" clients tools/build-client | tar -x -C "$work/source"
     ln -s "$top/clients/typescript/node_modules" "$work/source/clients/typescript"
-    build_released_client "$work/source/clients/typescript"
+    "$work/source/tools/build-client"
     add_programs released "$work/source/clients"
 }
 

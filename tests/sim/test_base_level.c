@@ -25,7 +25,7 @@
 #define AT_ONCE_MS 200U
 #define WARNING_MS 5000U
 #define LONG_MS    20000U /* Longer than a starting node waits for a level above the base. */
-#define WARNING    "upgrade the remaining nodes, or restart them without --feature-delay"
+#define WARNING    "upgrade the remaining nodes, or restart them with --feature-delay 0"
 
 static struct cluster_options options_with_delay(uint64_t delay_ms)
 {

@@ -105,8 +105,8 @@ export function classOf({ status, type }: Partial<Problem>): typeof HoldfastErro
   return status === 412 ? PreconditionFailed : HoldfastError
 }
 
-// These 404s have the same type as a missing resource, so only the detail, which varies by release, identifies them.
-const NO_ROUTE = /^(unknown API path|this API has no such path|this port serves only|(the console of )?this node\b)/
+// These 404s have the same type as a missing resource, so only the detail identifies them.
+const NO_ROUTE = /^(unknown API path|this port serves only|this node\b)/
 
 /** The request has reached a node, but no resource: the endpoint has a wrong path, such as /ui, or port. */
 export function isUnrouted({ status, detail }: Partial<Pick<Problem, 'status' | 'detail'>>): boolean {

@@ -19,15 +19,14 @@
 #include "api/workers/polls.h"
 #include "base/core/check.h"
 #include "base/core/memory.h"
-#include "storage/schema/feature.h"
 #include "tests/lib/base/patience.h"
 
-int api_setup_at(void **state, unsigned feature_level)
+int api_setup(void **state)
 {
     struct api_fixture *f = memory_new_zeroed(1, sizeof(*f));
 
     queue_init(&f->streams);
-    f->node = fake_node_new_at(feature_level);
+    f->node = fake_node_new();
     CHECK(uv_loop_init(&f->thread.loop) == 0);
     CHECK(mailbox_init(&f->thread.mailbox, &f->thread.loop, NULL) == STATUS_OK);
     deadlines_init(&f->thread.deadlines, &f->thread.loop);
@@ -48,11 +47,6 @@ int api_setup_at(void **state, unsigned feature_level)
     f->thread.issuer_origins = issuer_origins_new();
     *state = f;
     return 0;
-}
-
-int api_setup(void **state)
-{
-    return api_setup_at(state, FEATURE_LEVEL);
 }
 
 static void on_resume(struct body_source *source)

@@ -44,8 +44,6 @@ struct reply {
 /* cmocka's setup and teardown. */
 int api_setup(void **state);
 int api_teardown(void **state);
-/* Like api_setup(), for a cluster that is still at @feature_level. */
-int api_setup_at(void **state, unsigned feature_level);
 
 /* Start a request: @headers is lines that end with CR LF, or "". */
 struct reply *api_start(struct api_fixture *f, const char *method, const char *target,

@@ -33,17 +33,9 @@ static void open_drafts(struct node *node)
     drafts_init(node->drafts, &options, 1);
 }
 
-void fake_node_raise(struct node *node, unsigned level)
+struct node *fake_node_new(void)
 {
-    struct operation raise = {.kind = OPERATION_FEATURE_RAISE, .feature_level = (uint8_t)level};
-
-    (void)state_operate(node->state, &raise);
-    node->status.feature_level = (uint8_t)level;
-    state_commit(node->state);
-}
-
-struct node *fake_node_new_at(unsigned level)
-{
+    struct operation raise = {.kind = OPERATION_FEATURE_RAISE, .feature_level = FEATURE_LEVEL};
     struct node *node = memory_new_zeroed(1, sizeof(*node));
 
     node->state = state_new();
@@ -53,13 +45,10 @@ struct node *fake_node_new_at(unsigned level)
     open_drafts(node);
     node->rates = rates_new();
     machine_watch(node->state->machine, on_command, node->rates);
-    fake_node_raise(node, level); /* The first entry also writes the genesis. */
+    (void)state_operate(node->state, &raise); /* The first entry also writes the genesis. */
+    node->status.feature_level = FEATURE_LEVEL;
+    state_commit(node->state);
     return node;
-}
-
-struct node *fake_node_new(void)
-{
-    return fake_node_new_at(FEATURE_LEVEL);
 }
 
 static void close_spools(struct node *node)

@@ -56,10 +56,6 @@ struct node {
 };
 
 struct node *fake_node_new(void);
-/* The same for a cluster that is still at the feature level @level. */
-struct node *fake_node_new_at(unsigned level);
-/* Raise the cluster's feature level to @level. */
-void fake_node_raise(struct node *node, unsigned level);
 void fake_node_free(struct node *node);
 
 /* Flush, close the store and open it again. No view of it may be open. */

@@ -159,13 +159,6 @@ static const struct request requests[] = {
 
 /* --- Comparing --- */
 
-/* An earlier version does not know this member, and no data is lost without it: it is null, or it
- * is computed for each read. */
-static bool may_be_unknown(const char *name, const json_t *value)
-{
-    return json_is_null(value) || strcmp(name, "waiting") == 0;
-}
-
 /* All of @expected is in @found. Objects down to @depth are the API's, which may have more fields
  * in a later version; what is deeper are documents of clients, which must be equal. */
 static void assert_kept(const struct sample_data *data, const char *place, const json_t *expected,
@@ -179,7 +172,7 @@ static void assert_kept(const struct sample_data *data, const char *place, const
         json_object_foreach((json_t *)expected, name, value)
         {
             (void)snprintf(inner, sizeof inner, "%s / %s", place, name);
-            if (!data->may_lack_nulls || !may_be_unknown(name, value) ||
+            if (!data->may_lack_nulls || !json_is_null(value) ||
                 json_object_get(found, name) != NULL) {
                 assert_kept(data, inner, value, json_object_get(found, name), depth - 1);
             }

@@ -15,7 +15,7 @@ struct sample_data {
     json_t *rows;    /* All that the API lists of it then (mirror_rows.h). */
     json_t *steps;   /* The records of its unfinished tasks (sample_tasks.h). */
     /* It is checked on a node of an earlier version than the one that wrote it, which may lack
-     * fields that are null, and the reason for which a task waits. */
+     * fields that are null. */
     bool may_lack_nulls;
 };
 

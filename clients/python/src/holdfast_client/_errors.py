@@ -94,10 +94,7 @@ def class_of(problem: Mapping[str, Any]) -> type[HoldfastError]:
 
 # Matches the `detail` of a 404 for an unknown route. The error's `type` does not help, because a
 # missing resource has the same one.
-NO_ROUTE = re.compile(
-    r"unknown API path|this API has no such path|this port serves only"
-    r"|(the console of )?this node\b"
-)
+NO_ROUTE = re.compile(r"unknown API path|this port serves only|this node\b")
 
 
 def is_unrouted(problem: Mapping[str, Any]) -> bool:

@@ -16,7 +16,8 @@ import { importRelease } from '../lib/releases.js'
 const cluster = await Cluster.start({ size: 1 })
 const hf = cluster.client({ onError() {} })
 const released = await importRelease(cluster.directory)
-const releasedHf = new released.Holdfast({ endpoints: cluster.endpoints, onError() {} })
+// The last release that stored a response which ended early as a complete answer. Such chats must still continue.
+const storingEarlyEnds = await importRelease(cluster.directory, 'ai', '0.8.0')
 
 /** A chat whose next answer can be interrupted after any chunk. A response counts as ended once its step has. */
 class ReasoningApp extends App {
@@ -26,10 +27,11 @@ class ReasoningApp extends App {
 
   static async start(t, name, version = current) {
     const app = Object.assign(new ReasoningApp(t, hf), { service: await startService(t, name) })
-    if (version === released) {
+    if (version !== current) {
       await app.worker.close()
-      const handler = released.answerWith((context) => app.generate(context))
-      app.worker = releasedHf.worker(app.id, handler, { grace_ms: 0 })
+      const handler = version.answerWith((context) => app.generate(context))
+      const client = new version.Holdfast({ endpoints: cluster.endpoints, onError() {} })
+      app.worker = client.worker(app.id, handler, { grace_ms: 0 })
     }
     return app
   }
@@ -122,7 +124,7 @@ function testService(name) {
     await assertAnswers(page)
   })
 
-  for (const [outcome, version] of Object.entries({ 'is repeated': current, 'was stored by a release': released })) {
+  for (const [outcome, version] of Object.entries({ 'is repeated': current, 'was stored by 0.8.0': storingEarlyEnds })) {
     test(`${name}: a chat continues after a response that ended early ${outcome}`, async (t) => {
       const app = await ReasoningApp.start(t, name, version)
       const { lengths, truncated } = app.service

@@ -1,14 +1,15 @@
-// The client of the previous release, from the repository's history.
+// The client of a release, from the repository's history.
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { PACKAGE, TOP } from './project.js'
 
-/** Builds the client and one of its integrations below `parent`, and imports them. */
-export async function importRelease(parent, entry = 'ai') {
+/** Builds the client and one of its integrations below `parent`, and imports them. The default is the previous release. */
+export async function importRelease(parent, entry = 'ai', version = undefined) {
   const table = readFileSync(join(TOP, 'docs/compatibility.md'), 'utf8')
-  const [, commit] = [...table.matchAll(/^\| [\d.]+ \| `(\w{40})` \|/gm)].at(-1)
+  const rows = [...table.matchAll(/^\| ([\d.]+) \| `(\w{40})` \|/gm)]
+  const [, , commit] = version ? rows.find((row) => row[1] === version) : rows.at(-1)
   // The feature tests load this file too, but do not install esbuild.
   const { build } = await import('esbuild')
   const directory = mkdtempSync(join(parent, 'release-'))

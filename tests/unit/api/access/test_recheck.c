@@ -8,7 +8,6 @@
 #include <cmocka.h>
 #include <openssl/sha.h>
 
-#include "storage/schema/feature.h"
 #include "tests/lib/api/api_fixture.h"
 #include "tests/lib/api/jwt_issuer.h"
 
@@ -234,40 +233,6 @@ static void without_a_leader_only_the_socket_may_ask_for_a_member_change(void **
     (void)api_expect(f, "PATCH", N2, "", DRAIN, 200, NULL);
 }
 
-static void refuse_credential(struct slice bytes)
-{
-    struct command command;
-
-    assert_int_equal(command_decode(bytes, &command, NULL), STATUS_OK);
-    assert_int_equal(command.credential.kind, CREDENTIAL_NONE);
-    command_close(&command);
-}
-
-/* Nodes of the previous release cannot decode a credential. */
-static void at_the_base_level_a_starting_node_catches_up_before_it_writes(void **state)
-{
-    static const char transaction[] = "{\"ops\":[{\"method\":\"DELETE\",\"path\":\"items/n\"}]}";
-    struct api_fixture *f = *state;
-    struct reply *replies[2];
-
-    state_free(f->node->state);
-    f->node->state = state_new();
-    f->thread.store = f->node->state->store;
-    fake_node_operate(f->node, &(struct operation){.kind = OPERATION_FEATURE_RAISE,
-                                                   .feature_level = FEATURE_LEVEL_BASE});
-    set_token(f, "ann", SECRET, "admin");
-    f->node->look = refuse_credential;
-    f->node->status.causes = NODE_CAUSE_BEHIND;
-    (void)api_expect(f, "POST", COUNT, ANN, NULL, 201, NULL);
-
-    replies[0] = begin(f, "POST", COUNT, ANN, "");
-    replies[1] = begin(f, "POST", NS "/transactions", ANN, transaction);
-    delete_ann(f);
-    end(f, replies[0], 503);
-    end(f, replies[1], 503);
-    assert_int_equal(f->node->n_submissions, 1);
-}
-
 static void a_token_expires_by_the_clocks_while_cluster_time_is_held(void **state)
 {
     struct api_fixture *f = *state;
@@ -297,7 +262,6 @@ int main(void)
         TEST(only_the_deletion_of_their_own_issuer_stops_users),
         TEST(a_node_without_a_leader_does_not_call_a_token_unknown),
         TEST(without_a_leader_only_the_socket_may_ask_for_a_member_change),
-        TEST(at_the_base_level_a_starting_node_catches_up_before_it_writes),
         TEST(a_token_expires_by_the_clocks_while_cluster_time_is_held),
     };
 

@@ -129,7 +129,6 @@ static void an_expired_session_has_no_user(void **state)
     expect(f, "PUT", CART, "2", 201, OF_NOBODY);
 }
 
-/* The next two also run at level 7, because programs adapt before an upgrade. */
 static void a_session_without_a_user_is_shared(void **state)
 {
     struct api_fixture *f = *state;
@@ -154,31 +153,16 @@ static void a_patch_transfers_a_session(void **state)
     expect(f, "POST", CHAT "/events", QUESTION(OF_ADA), 201, NULL);
 }
 
-static void level_7_accepts_another_user(void **state)
-{
-    struct api_fixture *f = *state;
-
-    expect(f, "POST", CHAT "/events", QUESTION(OF_ADA), 201, NULL);
-
-    expect(f, "POST", CHAT "/events", QUESTION(OF_BOB), 201, NULL);
-    expect(f, "PUT", CHAT, "{" OF_BOB "}", 200, OF_BOB);
-}
-
 /* --- A PUT without user_id --- */
-
-static void update_without_user(struct api_fixture *f, const char *shown)
-{
-    expect(f, "PUT", CART "?user_id=ada", "3", 201, NULL);
-    expect(f, "PUT", CART, "4", 200, shown);
-    expect(f, "POST", CHAT "/events", QUESTION(OF_ADA), 201, NULL);
-    expect(f, "PUT", CHAT, "{\"metadata\":{\"title\":\"Health\"}}", 200, shown);
-}
 
 static void an_erasure_finds_updated_records(void **state)
 {
     struct api_fixture *f = *state;
 
-    update_without_user(f, OF_ADA);
+    expect(f, "PUT", CART "?user_id=ada", "3", 201, NULL);
+    expect(f, "PUT", CART, "4", 200, OF_ADA);
+    expect(f, "POST", CHAT "/events", QUESTION(OF_ADA), 201, NULL);
+    expect(f, "PUT", CHAT, "{\"metadata\":{\"title\":\"Health\"}}", 200, OF_ADA);
     expect(f, "GET", NS "/sessions?user_id=ada", NULL, 200, "Health");
 
     erase_ada(f);
@@ -212,11 +196,6 @@ static void a_user_can_be_removed_on_purpose(void **state)
 
     expect(f, "GET", CART, NULL, 200, "4");
     expect(f, "GET", CHAT, NULL, 200, NULL);
-}
-
-static void level_7_removes_an_omitted_user(void **state)
-{
-    update_without_user(*state, OF_NOBODY);
 }
 
 /* --- The id of another agent's or user's task --- */
@@ -275,27 +254,7 @@ static void an_id_past_its_retention_is_free_for_another_agent(void **state)
     create_tasks(f, ORDER(SHIPPING), 201, SHIPPING);
 }
 
-static void level_7_returns_the_other_task(void **state)
-{
-    struct api_fixture *f = *state;
-
-    create_tasks(f, ORDER(MAILER "," OF_ADA), 201, NULL);
-
-    create_tasks(f, ORDER(SHIPPING), 200, MAILER);
-    create_tasks(f, ORDER(MAILER "," OF_BOB), 200, OF_ADA);
-}
-
-static int setup_level_7(void **state)
-{
-    return api_setup_at(state, 7);
-}
-
 #define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
-#define TEST_7(test)                                                                               \
-    {                                                                                              \
-#test "_at_level_7", test, setup_level_7, api_teardown, NULL                               \
-    }
-#define ONLY_7(name) cmocka_unit_test_setup_teardown(name, setup_level_7, api_teardown)
 
 int main(void)
 {
@@ -307,22 +266,15 @@ int main(void)
         TEST(another_users_events_are_not_reported_as_duplicates),
         TEST(an_expired_session_has_no_user),
         TEST(a_session_without_a_user_is_shared),
-        TEST_7(a_session_without_a_user_is_shared),
         TEST(a_patch_transfers_a_session),
-        TEST_7(a_patch_transfers_a_session),
-        ONLY_7(level_7_accepts_another_user),
         TEST(an_erasure_finds_updated_records),
         TEST(a_put_transfers_an_item),
         TEST(a_user_can_be_removed_on_purpose),
-        TEST_7(a_user_can_be_removed_on_purpose),
-        ONLY_7(level_7_removes_an_omitted_user),
         TEST(a_task_id_of_another_agent_or_user_is_refused),
         TEST(a_repeated_task_is_a_duplicate),
-        TEST_7(a_repeated_task_is_a_duplicate),
         TEST(a_refused_id_creates_none_of_the_tasks),
         TEST(a_child_cannot_take_another_agents_id),
         TEST(an_id_past_its_retention_is_free_for_another_agent),
-        ONLY_7(level_7_returns_the_other_task),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

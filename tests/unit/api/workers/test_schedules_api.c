@@ -151,16 +151,12 @@ static void expect_lane(struct api_fixture *f, const char *lane)
     (void)api_expect(f, "PATCH", SCHEDULE, "", "{\"paused\":true}", 200, text);
 }
 
-static void the_row_shows_the_sessions_lane_from_level_8_on(void **state)
+static void the_row_shows_the_sessions_lane(void **state)
 {
 #define IN_CHAT "{\"cron\":\"@daily\",\"task\":{\"agent_id\":\"a\",\"session_id\":\"chat\""
     struct api_fixture *f = *state;
 
-    (void)api_expect(f, "PUT", SCHEDULE, "", IN_CHAT "}}", 201, "\"lane\":\"report\"");
-    expect_lane(f, "\"report\"");
-
-    fake_node_raise(f->node, FEATURE_LEVEL_SCHEDULE_LANES);
-
+    (void)api_expect(f, "PUT", SCHEDULE, "", IN_CHAT "}}", 201, "\"lane\":\"chat\"");
     expect_lane(f, "\"chat\"");
     (void)api_expect(f, "PUT", SCHEDULE, "", IN_CHAT "}}", 200, "\"lane\":\"chat\"");
     (void)api_expect(f, "PUT", SCHEDULE, "", IN_CHAT ",\"lane\":\"own\"}}", 200, NULL);
@@ -175,7 +171,7 @@ static void a_write_that_the_level_does_not_allow_names_the_cause(void **state)
     struct node_status *status = &f->node->status;
 
     status->feature_level = FEATURE_LEVEL_BASE - 1;
-    expect_put(f, "\"cron\":\"@daily\"", 503, "has not reached feature level 7 yet");
+    expect_put(f, "\"cron\":\"@daily\"", 503, "has not reached feature level 8 yet");
 
     f->node->outcome = STATUS_UNSUPPORTED; /* As for a command of a level above the base. */
     status->feature_level = FEATURE_LEVEL_BASE;
@@ -187,11 +183,6 @@ static void a_write_that_the_level_does_not_allow_names_the_cause(void **state)
     expect_put(f, "\"cron\":\"@daily\"", 503, "has not enabled this request yet");
     status->members[1].feature_level = FEATURE_LEVEL_BASE;
     expect_put(f, "\"cron\":\"@daily\"", 503, "upgrade the remaining members, such as n2");
-}
-
-static int setup_level_7(void **state)
-{
-    return api_setup_at(state, 7);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
@@ -208,8 +199,7 @@ int main(void)
         TEST(a_new_interval_needs_a_unit_for_each_number),
         TEST(a_new_expression_with_shifted_fields_is_refused),
         TEST(a_stored_expression_with_shifted_fields_runs_and_has_a_warning),
-        cmocka_unit_test_setup_teardown(the_row_shows_the_sessions_lane_from_level_8_on,
-                                        setup_level_7, api_teardown),
+        TEST(the_row_shows_the_sessions_lane),
         TEST(a_write_that_the_level_does_not_allow_names_the_cause),
     };
 

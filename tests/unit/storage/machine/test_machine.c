@@ -674,8 +674,8 @@ static void an_entry_of_a_later_level_stops_the_machine_before_it(void **state)
     entry_begin(&f->entry, FEATURE_LEVEL + 1, 0, 1, f->now_ms);
     entry_finish(&f->entry);
     assert_int_equal(state_try_entry(f), STATUS_UNSUPPORTED);
-    assert_non_null(strstr(f->error.text, "could not execute entry 2: it requires feature level 9, "
-                                          "but this version supports only levels up to 8"));
+    assert_non_null(strstr(f->error.text, "could not execute entry 2: it requires feature level "
+                                          "10, but this version supports only levels up to 9"));
     assert_non_null(strstr(f->error.text, "install the version"));
     state_reopen(f); /* Nothing of it stayed. */
     assert_int_equal(f->index, 1);
@@ -727,7 +727,7 @@ static void a_state_of_a_later_level_is_refused(void **state)
     state_flush(f);
     assert_int_equal(machine_open(f->store, FEATURE_LEVEL, &machine, &f->error),
                      STATUS_UNSUPPORTED);
-    assert_non_null(strstr(f->error.text, "at feature level 9, but this version supports"));
+    assert_non_null(strstr(f->error.text, "at feature level 10, but this version supports"));
     assert_int_equal(machine_open(f->store, FEATURE_LEVEL + 1, &machine, &f->error), STATUS_OK);
     machine_close(machine);
 }

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "base/core/limits.h"
+#include "storage/schema/old_levels.h"
 #include "tests/lib/storage/execution_fixture.h"
 
 static struct text_field set(const char *text)
@@ -148,6 +149,42 @@ static void put_replaces_the_document_and_keeps_log_and_birth(void **state)
     assert_int_equal(execution_count(f, KEY_SESSION_STATE), 0);
     assert_int_equal(execution_count(f, KEY_DUE), 0);
     assert_int_equal(execution_count(f, KEY_SESSION_INDEX), 5); /* All x 2, user x 2, status. */
+}
+
+static void below_level_8_put_replaces_or_removes_the_user(void **state)
+{
+    struct execution_fixture *f = *state;
+    const struct session_fields of_bob = {.user_id = set("bob")};
+
+    f->execution.feature_level = FEATURE_LEVEL_OWNER_CHECK;
+    assert_int_equal(put(f, "s", &(struct session_fields){.user_id = set("ada")}), OUTCOME_CREATED);
+    assert_int_equal(put(f, "s", &of_bob), OUTCOME_OWNER_DIFFERS);
+
+    f->execution.feature_level = FEATURE_LEVEL_OWNER_CHECK - 1;
+    assert_int_equal(put(f, "s", &of_bob), OUTCOME_OK);
+    assert_true(slice_equals_string(get(f, "s").user_id, "bob"));
+    assert_int_equal(put(f, "s", &(struct session_fields){0}), OUTCOME_OK);
+    assert_int_equal(get(f, "s").user_id.size, 0);
+}
+
+static void below_level_8_another_user_may_append(void **state)
+{
+    struct execution_fixture *f = *state;
+    struct new_event event = {.type = slice_of_string("t"), .data = slice_of_string("1")};
+    const struct operation as_bob = {.kind = OPERATION_EVENTS_APPEND,
+                                     .append = {.session_id = slice_of_string("s"),
+                                                .has_create = true,
+                                                .create = {.user_id = set("bob")},
+                                                .n_events = 1,
+                                                .events = &event}};
+
+    f->execution.feature_level = FEATURE_LEVEL_OWNER_CHECK;
+    assert_int_equal(put(f, "s", &(struct session_fields){.user_id = set("ada")}), OUTCOME_CREATED);
+    assert_int_equal(execution_run(f, &as_bob), OUTCOME_OWNER_DIFFERS);
+
+    f->execution.feature_level = FEATURE_LEVEL_OWNER_CHECK - 1;
+    assert_int_equal(execution_run(f, &as_bob), OUTCOME_CREATED);
+    assert_true(slice_equals_string(get(f, "s").user_id, "ada"));
 }
 
 static void patch_merges_and_null_resets(void **state)
@@ -649,6 +686,8 @@ int main(void)
         TEST(put_makes_a_session_with_defaults),
         TEST(put_answers_the_row_without_its_state),
         TEST(put_replaces_the_document_and_keeps_log_and_birth),
+        TEST(below_level_8_put_replaces_or_removes_the_user),
+        TEST(below_level_8_another_user_may_append),
         TEST(patch_merges_and_null_resets),
         TEST(patch_checks_what_it_makes),
         TEST(a_missing_session_is_404_and_412_only_on_put),

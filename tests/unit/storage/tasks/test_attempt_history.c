@@ -7,7 +7,6 @@
 
 #include <cmocka.h>
 
-#include "storage/schema/feature.h"
 #include "storage/schema/old_levels.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/attempts.h"

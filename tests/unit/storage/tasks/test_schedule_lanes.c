@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 #include "storage/tasks/run_id.h"
 #include "storage/tasks/schedule.h"
 #include "storage/tasks/task.h"

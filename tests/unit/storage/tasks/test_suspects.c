@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "storage/schema/feature.h"
+#include "storage/schema/old_levels.h"
 #include "storage/tasks/task.h"
 #include "tests/lib/storage/task_fixture.h"
 

@@ -395,6 +395,27 @@ static void a_put_of_an_agent_keeps_its_pause_from_level_3_on(void **state)
     pause_and_put(*state, 2, "t");
 }
 
+static void below_level_8_a_task_of_another_agent_or_user_is_a_duplicate(void **state)
+{
+    struct execution_fixture *f = *state;
+    struct new_task first = task_new("t");
+    struct new_task others[] = {task_new("t"), task_new("t")};
+
+    first.user_id = slice_of_string("ada");
+    others[0].user_id = slice_of_string("bob");
+    others[1].agent_id = slice_of_string("other");
+    create_task(f, first);
+
+    for (unsigned i = 0; i < 2; i++) {
+        f->execution.feature_level = FEATURE_LEVEL_OWNER_CHECK;
+        assert_int_equal(create_tasks(f, &others[i], 1), OUTCOME_OWNER_DIFFERS);
+        f->execution.feature_level = FEATURE_LEVEL_OWNER_CHECK - 1;
+        assert_int_equal(create_tasks(f, &others[i], 1), OUTCOME_OK);
+    }
+    assert_true(slice_equals_string(task_row_of(f, "t").agent_id, TASK_AGENT));
+    assert_true(slice_equals_string(task_row_of(f, "t").user_id, "ada"));
+}
+
 #define TEST(name)                                                                                 \
     cmocka_unit_test_setup_teardown(name, execution_fixture_setup, execution_fixture_teardown)
 
@@ -418,6 +439,7 @@ int main(void)
         TEST(all_that_failed_can_start_over),
         TEST(an_agent_may_run_only_so_many),
         TEST(a_put_of_an_agent_keeps_its_pause_from_level_3_on),
+        TEST(below_level_8_a_task_of_another_agent_or_user_is_a_duplicate),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
