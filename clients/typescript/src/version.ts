@@ -1,5 +1,5 @@
 // tools/version writes this.
-const VERSION = '0.9.0'
+const VERSION = '0.10.0'
 
 /** Browsers keep their own: some drop the header, and others need a preflight request for it. */
 export function userAgentHeader(): Record<string, string> {

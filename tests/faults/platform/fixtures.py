@@ -86,7 +86,9 @@ async def exchange(client, request, node=None):
 
 def names(folder=""):
     """The names of the fixtures in a subfolder, or in FOLDER itself."""
-    files = sorted((FOLDER / folder).glob("*.tar.xz"))
+    files = sorted(
+        (FOLDER / folder).glob("*.tar.xz"), key=lambda file: (int(file.name.split("-")[0]), file)
+    )
     require(files, f"{FOLDER / folder} has no fixtures")
     return [str(file.relative_to(FOLDER)).removesuffix(".tar.xz") for file in files]
 

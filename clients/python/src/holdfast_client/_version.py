@@ -1,3 +1,3 @@
 """The version, which tools/version writes."""
 
-__version__ = "0.9.0"
+__version__ = "0.10.0"
