@@ -10,9 +10,6 @@ import httpx
 import openai
 import pytest
 from langchain.agents import create_agent
-from langchain_core.language_models import BaseChatModel
-from langchain_core.messages import AIMessage
-from langchain_core.outputs import ChatGeneration, ChatResult
 from langchain_core.tools import tool
 from langchain_openai import ChatOpenAI
 from langgraph.graph import START, MessagesState, StateGraph
@@ -34,8 +31,7 @@ class Page:
     def __init__(self, name, url, limit_s):
         self.url, self.payments = url, 0
         blocks = re.findall(r"(?s)```python\n(.*?)```", (DOCS / f"{name}.md").read_text())
-        self.code = blocks[0] if name == "fastapi" else "\n".join(blocks)
-        self.code, count = re.subn(r"\b300(_000)?\b", rf"({limit_s} * 1\1)", self.code)
+        self.code, count = re.subn(r"\b300(_000)?\b", rf"({limit_s} * 1\1)", "\n".join(blocks))
         assert count > 0
         self.client = ASYNC_OPENAI.copy(base_url=url)
 
@@ -61,16 +57,18 @@ def pydantic_ai_handler(page, handler, agent):
     return names[handler]
 
 
-def langgraph_handler(page, model, graph):
+def langgraph_handler(page):
     """The page's node `reply` follows a node that pays."""
 
     def pay(state):
         page.charge()
 
-    chat = ChatOpenAI(base_url=page.url, model="mock", api_key="none", max_retries=0)
-    names = page.load(**{model: chat})
+    chat = ChatOpenAI(
+        base_url=page.url, model="mock", api_key="none", max_retries=0, streaming=True
+    )
+    names = page.load(chat_model=chat)
     builder = StateGraph(MessagesState).add_sequence([pay, names["reply"]]).add_edge(START, "pay")
-    names[graph] = builder.compile(checkpointer=names["saver"])
+    names["assistant"] = builder.compile(checkpointer=names["saver"])
     return names["answer"]
 
 
@@ -94,12 +92,11 @@ HANDLERS = {
     "pydantic-ai handle": lambda page: pydantic_ai_handler(page, "handle", "agent"),
     "pydantic-ai answer": lambda page: pydantic_ai_handler(page, "answer", "writer"),
     "pydantic-ai lead": lambda page: pydantic_ai_handler(page, "lead", "agent"),
-    "langgraph answer": lambda page: langgraph_handler(page, "chat_model", "assistant"),
-    "fastapi answer": lambda page: langgraph_handler(page, "model", "graph"),
+    "langgraph answer": langgraph_handler,
     "langgraph create_agent": create_agent_handler,
     "openai-agents answer": openai_agents_handler,
 }
-GRAPHS = ["langgraph answer", "fastapi answer"]
+GRAPH = "langgraph answer"
 
 
 @pytest.fixture(autouse=True)
@@ -121,8 +118,8 @@ def run(request, hf):
             page = Page(request.param.split()[0], provider.url, limit_s)
             handler = HANDLERS[request.param](page)
             chat = hf.sessions.create().id
-            # The graphs pay before they call the model, which then has to call no tool.
-            payload = "hello" if request.param in GRAPHS else "pay"
+            # The graph pays before it calls the model, which then has to call no tool.
+            payload = "hello" if request.param == GRAPH else "pay"
             task = hf.tasks.create("a", id=new_id(), session_id=chat, payload=payload, backoff_ms=1)
             with working(hf, handler, **options):
                 return ended(hf, task.id), page.payments
@@ -140,7 +137,7 @@ def test_a_question_outlasts_an_outage_and_pays_once(run):
     assert (task.status, types_of(task), payments) == ("succeeded", ["outage"], 1)
 
 
-@pytest.mark.parametrize("run", [name for name in HANDLERS if name not in GRAPHS], indirect=True)
+@pytest.mark.parametrize("run", [name for name in HANDLERS if name != GRAPH], indirect=True)
 def test_a_stored_tool_is_not_repeated_during_an_outage(run):
     task, payments = run(failing(6, after_tool=True))
     assert (task.status, types_of(task), payments) == ("succeeded", ["outage"], 1)
@@ -153,14 +150,11 @@ def test_a_silent_provider_is_an_outage(run):
     assert "Timeout" in task.error.type
 
 
-STREAMING = ["pydantic-ai answer", "fastapi answer"]
-
-
 def answers_of(hf, task):
     return [str(event.data) for event in hf.sessions.events(task.session_id)]
 
 
-@pytest.mark.parametrize("run", STREAMING, indirect=True)
+@pytest.mark.parametrize("run", ["pydantic-ai answer", GRAPH], indirect=True)
 def test_a_stream_that_ends_early_is_neither_the_answer_nor_an_outage(run, hf):
     task, payments = run(failing(1, "half"))
     assert (task.status, len(task.attempts), payments) == ("succeeded", 1, 1)
@@ -199,24 +193,3 @@ def test_a_stream_of_the_responses_api_needs_its_final_event(hf):
     with working(hf, handler):
         assert types_of(ended(hf, task.id)) == ["ModelAPIError"]
     assert answers_of(hf, task) == ["It is not due."]
-
-
-class StrictModel(BaseChatModel):
-    """Always calls a tool. Like real providers, it rejects an earlier call that has no result."""
-
-    _llm_type = "strict"
-
-    def _generate(self, messages, *args, **options):
-        calls = [call["id"] for each in messages for call in getattr(each, "tool_calls", [])]
-        assert calls == [each.tool_call_id for each in messages if each.type == "tool"]
-        message = AIMessage("Yes.", tool_calls=[{"id": new_id(), "name": "refund", "args": {}}])
-        return ChatResult(generations=[ChatGeneration(message=message)])
-
-
-def test_the_fastapi_chat_answers_after_an_ignored_approval(hf):
-    handler = Page("fastapi", "http://127.0.0.1", 300).load(model=StrictModel())["answer"]
-    chat = hf.sessions.create().id
-    with working(hf, handler):
-        for text in "A refund, please.", "Never mind.", "Hello?":
-            task = hf.tasks.create("a", session_id=chat, payload=text, max_attempts=1)
-            assert ended(hf, task.id).error is None

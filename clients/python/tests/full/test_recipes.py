@@ -1,35 +1,25 @@
-"""The code of docs/fastapi.md, docs/opentelemetry.md and the recipe for tenants, as printed."""
+"""The code of docs/opentelemetry.md and the recipe for tenants, as printed."""
 
 import json
 import os
 import re
-import socket
 import sys
 from contextlib import contextmanager
 from pathlib import Path
-from subprocess import PIPE, Popen, run
+from subprocess import PIPE, Popen
 
-import httpx
 import pytest
 
-from cluster import PATIENCE_S, Cluster, take_port, until
+from cluster import PATIENCE_S, Cluster, until
 from holdfast_client import Holdfast
 
 PACKAGE = Path(__file__).parents[2]
-FASTAPI = (PACKAGE / "docs/fastapi.md").read_text()
 TRACING = (PACKAGE / "docs/opentelemetry.md").read_text()
 
 
 @pytest.fixture
-def files(tmp_path, monkeypatch):
+def hf(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    for name, code in re.findall(r"(?ms)^## (\w+\.\w+)$.*?^```\w+\n(.*?)^```", FASTAPI):
-        Path(name).write_text(code)
-    Path("tracing.py").write_text(re.search(r"(?s)```python\n(.*?)```", TRACING)[1])
-
-
-@pytest.fixture
-def hf(files, monkeypatch):
     for name in [name for name in os.environ if name.startswith(("LANG", "OTEL_"))]:
         monkeypatch.delenv(name)  # They would send traces elsewhere.
     with Cluster(size=1) as cluster:
@@ -47,50 +37,8 @@ def running(*command, **options):
             process.terminate()
 
 
-@contextmanager
-def serving(port):
-    def is_listening():
-        assert server.poll() is None
-        with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", port)) == 0
-
-    words = re.search(r"(?m)^ {4}(uvicorn .*)", FASTAPI)[1].split()
-    with running(sys.executable, "-m", *words, f"--port={port}") as server:
-        until(is_listening)
-        yield server
-
-
-def test_two_tabs_stream_an_answer_and_decide_an_interrupt_once_across_a_restart(hf):
-    run([PACKAGE / "../../tools/build-client"], check=True)  # The browser's helpers import it.
-    hf.sessions.put("of-bob", user_id="bob")
-    port = take_port()
-    command = ["node", Path(__file__).with_name("fastapi_tabs.mjs"), f"http://127.0.0.1:{port}/"]
-    with serving(port) as server, running(*command, stdin=PIPE, stdout=PIPE) as tabs:
-        assert tabs.stdout.readline() == "restart\n"
-        server.terminate()
-        server.wait(PATIENCE_S)
-        assert hf.agents.get("support").instances == 0
-        with serving(port):
-            tabs.stdin.close()
-            assert tabs.wait() == 0
-    assert [(task.status, task.attempt) for task in hf.tasks.list()] == [("succeeded", 1)] * 5
-
-
-def test_deleting_a_chat_deletes_its_thread_unless_a_task_is_unfinished(hf):
-    port = take_port()
-    with serving(port), httpx.Client(base_url=f"http://127.0.0.1:{port}", trust_env=False) as page:
-        id = page.post("/chats").json()
-        page.post(f"/chats/{id}/messages", json={"seen": 0, "text": "Hi"}).raise_for_status()
-        until(lambda: hf.sessions.get(id).last_seq == 3)
-        assert hf.items.list(prefix="lg-py/").to_list()
-        queued = hf.tasks.create("nobody", session_id=id)
-        assert page.delete(f"/chats/{id}").status_code == 409
-        hf.tasks.cancel(queued.id)
-        assert [page.delete(f"/chats/{id}").status_code for _ in range(2)] == [200, 404]
-    assert hf.items.list(prefix="lg-py/").to_list() == []
-
-
 def test_a_trace_continues_from_the_creator_of_a_task_to_its_handler(hf):
+    Path("tracing.py").write_text(re.search(r"(?s)```python\n(.*?)```", TRACING)[1])
     hf.tasks.create("greeter", payload="without a trace or a name", max_attempts=1)
     with running(sys.executable, "tracing.py", stdout=PIPE) as program:
         until(lambda: hf.agents.get("greeter").succeeded or program.poll())
@@ -112,11 +60,6 @@ def test_a_trace_continues_from_the_creator_of_a_task_to_its_handler(hf):
         ],
         [("process greeter", "holdfast GET", False), (None, "process greeter", True)],
     ]
-
-
-def test_the_code_passes_mypy(files, monkeypatch):
-    monkeypatch.setenv("MYPYPATH", str(PACKAGE / "src"))
-    run([sys.executable, "-m", "mypy", "--strict", "."], check=True)
 
 
 def test_a_worker_for_each_tenant_starts_and_stops_without_disturbing_the_others(hf):

@@ -58,11 +58,11 @@ class Pool {
 const lazyRoute = (hf) =>
   evaluate(printed('docs/moving.md', 'lazy-route.mjs'), 'handler', hf, { chatHandler, userOf, pg: { Pool } })
 
-/** Serves the `app` of this module. Replaces only the function that the page leaves to its reader. */
-async function startFastApi(t, hf, module, files) {
+/** Serves the `app` of this code. Replaces only the function that the page leaves to its reader. */
+async function startFastApi(t, hf, code) {
   const login = `
 from fastapi import Request
-from ${module} import app, current_user
+from server import app, current_user
 
 def user_of(request: Request) -> str:
     return request.cookies["user"]
@@ -71,7 +71,8 @@ app.dependency_overrides[current_user] = user_of
 `
   const cwd = mkdtempSync(join(cluster.directory, 'fastapi.'))
   mkdirSync(join(cwd, 'public'))
-  for (const [name, code] of Object.entries({ ...files, 'login.py': login })) writeFileSync(join(cwd, name), code)
+  writeFileSync(join(cwd, 'server.py'), code)
+  writeFileSync(join(cwd, 'login.py'), login)
   const env = { HOLDFAST_ENDPOINTS: cluster.endpoints.join(), HOLDFAST_NAMESPACE: hf.namespace }
   const server = await startUvicorn('login:app', { cwd, env })
   t.after(() => server.kill('SIGKILL'))
@@ -97,8 +98,7 @@ const AI_ROUTES = {
     return direct((request) => handler(Object.assign(request, { cookies: cookiesOf(request) })))
   },
   'lazy-route.mjs of moving.md': (hf) => direct(lazyRoute(hf)),
-  'server.py of chat.md': (hf, t) =>
-    startFastApi(t, hf, 'server', { 'server.py': blocksOf('clients/python/docs/chat.md', 'python', /^# server.py/) }),
+  'server.py of chat.md': (hf, t) => startFastApi(t, hf, blocksOf('clients/python/docs/chat.md', 'python', /^# server.py/)),
 }
 
 /** Repeats all messages of the chat. An answer to "wait" does not end. */
@@ -181,29 +181,6 @@ test('express-session.md', async (t) => {
       await bob(200, 'POST', '/login/bob')
     }
     return bobs.map(({ received }) => received)
-  })
-})
-
-test('fastapi.md', async (t) => {
-  const hf = await emptyClient(cluster)
-  const blocks = read('clients/python/docs/fastapi.md').matchAll(/^## (\w+\.\w+)$.*?^```\w+\n(.*?)^```/gms)
-  const send = await startFastApi(t, hf, 'app', Object.fromEntries(Array.from(blocks, ([, ...file]) => file)))
-  const [ada, bob] = ['ada', 'bob'].map((user) => browserOf(send, { cookie: `user=${user}` }))
-  async function askForRefund(browser, text) {
-    const id = await browser(200, 'POST', '/chats')
-    await browser(200, 'POST', `/chats/${id}/messages`, { seen: 0, text })
-    await until(async () => (await hf.sessions.get(id)).last_seq === 3)
-    return id
-  }
-  await askForRefund(ada, SECRET)
-
-  await assertKeptApart(adminOf(hf), async ({ chats, tasks }) => {
-    for (const id of [...chats, ...tasks]) {
-      await bob(404, 'GET', `/chats/${id}/events`)
-      await bob(404, 'POST', `/chats/${id}/messages`, { seen: 3, text: 'repeat this chat' })
-      await bob(404, 'POST', `/chats/${id}/decisions`, { seen: 3, approved: true })
-    }
-    return [bob.received, await hf.sessions.events(await askForRefund(bob, 'Hi')).toArray()]
   })
 })
 

@@ -11,7 +11,7 @@
 // | `answers` | what it stores for the first question, and `later` for the second, if that is not `ANSWER` |
 import { blocksOf, edited, javascript, python } from './printed.js'
 import { ANSWER, QUESTION, TOOLS } from './provider.js'
-import { ChatUser, DecisionUser, EventUser, InterruptUser, TaskUser, ThreadUser } from './users.js'
+import { ChatUser, DecisionUser, EventUser, TaskUser, ThreadUser } from './users.js'
 
 const JS = 'clients/typescript/docs'
 const PY = 'clients/python/docs'
@@ -191,19 +191,6 @@ export const PROGRAMS = {
     kind: 'LangGraph',
     ...AT_BREAKPOINT,
     files: (page) => pythonGraphFiles(page, 'interrupt_before=["pay"]'),
-  },
-  FastAPI: {
-    page: `${PY}/fastapi.md`,
-    kind: 'LangGraph',
-    User: InterruptUser,
-    paid: ['pay'],
-    guarded: ['pay'],
-    answers: [ANSWER, 'I have refunded $20.'],
-    files: (page) =>
-      python(edited(blocksOf(page, 'python', /StateGraph/), { '# Pay here': 'await pay()  #' }), {
-        given: 'model, pay = fixtures.langchain_model(), fixtures.paying_async("pay")',
-        last: 'hf.worker("assistant", answer).run()',
-      }),
   },
 
   'Agents SDK, JavaScript': {

@@ -46,14 +46,6 @@ export class EventUser extends TaskUser {
   }
 }
 
-/** The same, but an approval is a task of the type `decision`, as in fastapi.md. */
-export class InterruptUser extends EventUser {
-  async approve() {
-    const last = (await eventsOf(this.hf)).at(-1)
-    return last?.type === 'interrupt' && (() => this.create({ type: 'decision', payload: { [last.data.id]: true } }))
-  }
-}
-
 /** A task's result has the answer's `text`, or the `calls` that need a decision. */
 export class DecisionUser extends TaskUser {
   approve({ id, result }) {
