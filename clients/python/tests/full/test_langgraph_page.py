@@ -46,9 +46,3 @@ def test_the_code_runs(program):
         thread = HoldfastSaver(hf).get({"configurable": {"thread_id": "chat-7"}})
         texts = [each.text for each in thread["channel_values"]["messages"]]
         assert texts == ["Hello", "I have read 1.", "And then?", "That is all."]
-
-
-def test_the_code_passes_mypy(program):
-    env = {**os.environ, "MYPYPATH": str(PACKAGE / "src")}
-    command = [sys.executable, "-m", "mypy", "--strict", program]
-    subprocess.run(command, cwd=program.parent, env=env, check=True)

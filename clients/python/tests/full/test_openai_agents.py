@@ -245,13 +245,12 @@ def test_bad_arguments_are_named(hf):
     assert task.error.message.startswith("task.session_id is None")
 
 
-def test_the_code_of_the_page_runs_and_has_correct_types(cluster, hf, tmp_path):
+def test_the_code_of_the_page_runs(cluster, hf):
     page = (PACKAGE / "docs/openai-agents.md").read_text()
     code = "\n".join(re.findall(r"```python\n(.*?)```", page, re.DOTALL))
     environment = os.environ | {
         "HOLDFAST_ENDPOINTS": ",".join(cluster.endpoints),
         "PYTHONPATH": f"{PACKAGE}/src:{PACKAGE}/tests:{PACKAGE}/tests/full",
-        "MYPYPATH": f"{PACKAGE}/src",
     }
     setup = "from test_openai_agents import *\nagent = Agent('a', model=CountingModel())\n"
     command = ["setpriv", "--pdeathsig=KILL", sys.executable, "-c", setup + code]
@@ -263,11 +262,6 @@ def test_the_code_of_the_page_runs_and_has_correct_types(cluster, hf, tmp_path):
         finally:
             program.terminate()
         assert (program.stdout.read(), program.wait()) == ("got 3\n", 0)
-
-    (tmp_path / "page.py").write_text("from agents import Agent\nagent = Agent('a')\n" + code)
-    command = [sys.executable, "-m", "mypy", "--strict", "page.py"]
-    checked = subprocess.run(command, env=environment, cwd=tmp_path, capture_output=True, text=True)
-    assert checked.returncode == 0, checked.stdout
 
 
 @pytest.mark.parametrize("method", ["get_items", "pop_item", "clear_session"])

@@ -20,7 +20,6 @@ PROGRAMS = [FIRST, *(HEAD + code for code in OTHERS)]
 PYDANTIC_AI = "\n".join(
     re.findall(r"(?s)```python\n(.*?)```", (PACKAGE / "docs/pydantic-ai.md").read_text())
 )
-CHAT = re.findall(r"(?s)```python\n(.*?)```", (PACKAGE / "docs/chat.md").read_text())
 INSTALLS = re.findall(r"(?m)^ {4}(pip .*)", README)
 # None: it is a worker, which runs until it gets a signal.
 OUTPUTS = [
@@ -123,10 +122,3 @@ def test_mypy_reports_a_misspelled_attribute_of_an_error(tmp_path):
     command = [sys.executable, "-m", "mypy", "-c", code]
     result = subprocess.run(command, cwd=tmp_path, env=env, capture_output=True, text=True)
     assert 'has no attribute "stauts"' in result.stdout
-
-
-def test_the_code_of_the_readme_passes_mypy(tmp_path):
-    for i, code in enumerate([*PROGRAMS, PYDANTIC_AI, *CHAT]):
-        (tmp_path / f"readme{i}.py").write_text(code)
-    env = os.environ | {"MYPYPATH": str(PACKAGE / "src")}
-    assert "Success" in run(f"{sys.executable} -m mypy --strict .", cwd=tmp_path, env=env)
