@@ -58,7 +58,7 @@ run_programs() {
         [[ -n $program && $4 -ge $first ]] || continue
         command=(python "$top/tests/released/$program")
         [[ $program == *.py ]] || command=(node "$work/$1/tests/released/$program")
-        HOLDFAST_ENDPOINTS=$url PYTHONPATH=$work/$1/python:$top/clients/python/tests PYTHONDONTWRITEBYTECODE=1 \
+        HOLDFAST_ENDPOINTS=$url PYTHONPATH=$work/$1/python:$top/clients/python/tests \
             timeout --foreground "$patience_s" "${command[@]}" "$2" "$3-$prefix" "$4" </dev/null ||
             fail "$program failed in the phase $2, with the $1 clients and the data of release $4"
     done <<<"$programs_table"

@@ -26,7 +26,7 @@ from figures import cpu_ms, median_and_range
 CLIENTS = Path(__file__).parents[2]
 PROGRAMS = {
     "TypeScript": ("node", CLIENTS / "typescript/bench/integration-calls.js"),
-    "Python": (sys.executable, "-B", CLIENTS / "python/bench/integration_calls.py"),
+    "Python": (sys.executable, CLIENTS / "python/bench/integration_calls.py"),
 }
 WARM_UP_MS = 500
 ROUND_MS = 80

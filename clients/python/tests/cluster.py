@@ -30,6 +30,12 @@ __all__ = [
 _starter = ThreadPoolExecutor(1)
 
 
+def bare_environment(**variables):
+    """For a process of the tests that must not see the user's variables."""
+    kept = {name: os.environ[name] for name in ["PYTHONPYCACHEPREFIX"] if name in os.environ}
+    return kept | variables
+
+
 def rounds(few, many):
     """How many rounds a test makes: few, or many in the full run."""
     return int(os.environ.get("HOLDFAST_TEST_ROUNDS") or 0) * many or few

@@ -5,18 +5,18 @@ import sys
 from contextlib import contextmanager
 from pathlib import Path
 
-from cluster import PATIENCE_S
+from cluster import PATIENCE_S, bare_environment
 
 
 @contextmanager
 def running(cluster, code, prelude=""):
     """The program has to exit by itself with status 0, and print no warning."""
     head = "import asyncio, os, time\nfrom holdfast_client import *\nhf = Holdfast()\n"
-    env = {
-        "HOLDFAST_ENDPOINTS": cluster.endpoints[0],
-        "PYTHONPATH": Path(__file__).parents[1] / "src",
-    }
-    command = [sys.executable, "-B", "-Walways::ResourceWarning", "-c", prelude + head + code]
+    env = bare_environment(
+        HOLDFAST_ENDPOINTS=cluster.endpoints[0],
+        PYTHONPATH=Path(__file__).parents[1] / "src",
+    )
+    command = [sys.executable, "-Walways::ResourceWarning", "-c", prelude + head + code]
     with subprocess.Popen(command, env=env, stderr=subprocess.PIPE, text=True) as process:
         try:
             yield process

@@ -8,12 +8,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 
 import { Cluster, rounds, until } from './lib/cluster.js'
+import { BARE_ENV } from './lib/project.js'
 
 const FAMILIES = 30
 const pathOf = (relative) => fileURLToPath(new URL(relative, import.meta.url))
 const WORKERS = {
   node: [process.execPath, pathOf('lib/family-worker.js')],
-  python: [pathOf('../../../build-python/bin/python'), '-B', pathOf('../../python/tests/family_worker.py')],
+  python: [pathOf('../../../build-python/bin/python'), pathOf('../../python/tests/family_worker.py')],
 }
 
 const cluster = await Cluster.start({ size: 1 })
@@ -77,7 +78,7 @@ function faultsIn(events) {
 
 /** Returns a function that kills the worker and starts another. */
 function startWorker(t, agent_id) {
-  const env = { HOLDFAST_ENDPOINTS: cluster.endpoints[0], PYTHONPATH: pathOf('../../python/src'), PATH: process.env.PATH }
+  const env = { ...BARE_ENV, HOLDFAST_ENDPOINTS: cluster.endpoints[0], PYTHONPATH: pathOf('../../python/src') }
   const launch = () => spawn('setpriv', ['--pdeathsig=KILL', ...WORKERS[agent_id]], { env, stdio: 'inherit' })
   let worker = launch()
   t.after(() => worker.kill('SIGKILL'))

@@ -36,7 +36,7 @@ measure_earlier_node() {
 # measure_python COUNT [NAME TREE]: measure one round with a Python worker, using the client in the source tree TREE.
 measure_python() {
     [ "$1" -le $most_python_answers ] || return 0
-    PYTHONPATH=${3:-$top}/clients/python/src measure_holdfast "${2:-python}" "$1" "$python" -B "$top/clients/python/bench/answers.py"
+    PYTHONPATH=${3:-$top}/clients/python/src measure_holdfast "${2:-python}" "$1" "$python" "$top/clients/python/bench/answers.py"
 }
 
 measure_earlier_python() {

@@ -9,7 +9,7 @@ declare -A titles=([ai]='TypeScript, AI SDK' [pydantic-ai]='Python, Pydantic AI'
 
 # measure_chats PART: measure one round on a new cluster.
 measure_chats() {
-    local port words=("$python" -B "$top/clients/python/bench/chats.py" "$1")
+    local port words=("$python" "$top/clients/python/bench/chats.py" "$1")
     [ "$1" != ai ] || words=(node "$bench/stack.js")
     start_fresh holdfast
     take_port port

@@ -15,7 +15,7 @@ measure_client_pauses() {
     endpoints=http://127.0.0.1:${api[ended]},$(without_node "$holdfast_endpoints" "$ended")
     node "$pauses/application.js" "$endpoints" >"$work/TypeScript.out" &
     applications[TypeScript]=$!
-    PYTHONPATH=$top/clients/python/src "$python" -B "$top/clients/python/bench/pauses.py" "$endpoints" >"$work/Python.out" &
+    PYTHONPATH=$top/clients/python/src "$python" "$top/clients/python/bench/pauses.py" "$endpoints" >"$work/Python.out" &
     applications[Python]=$!
     pids+=("${applications[@]}")
     for client in TypeScript Python; do

@@ -19,6 +19,6 @@ run_integrations() {
     start_fresh holdfast
     follower=$(($(leader) % 3 + 1)) # Two of three clients use a follower.
     echo "PostgreSQL $(postgres_version) with a synchronous standby. Redis with two replicas; each syncs every write."
-    PYTHONPATH=$top/clients/python/src "$python" -B "$top/clients/python/bench/integrations.py" "$parts" "$scales" "$rounds" \
+    PYTHONPATH=$top/clients/python/src "$python" "$top/clients/python/bench/integrations.py" "$parts" "$scales" "$rounds" \
         "${api[follower]} ${pids[*]}" "$postgres_port $postgres_pid $standby_pid" "$redis_port $redis_pid ${replica_pids[*]}"
 }

@@ -5,7 +5,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from cluster import until
+from cluster import bare_environment, until
 from steps_lib import DAY_MS, ended, own_records, run, suspended, working
 
 PACKAGE = Path(__file__).parents[2]
@@ -23,12 +23,12 @@ def parent_of(count):
 
 
 def test_3000_children_of_10_kb_survive_a_killed_worker_and_a_killed_leader(cluster, hf):
-    command = [sys.executable, "-B", Path(__file__).with_name("step_agent.py"), "async", "parent"]
-    env = {
-        "HOLDFAST_ENDPOINTS": ",".join(cluster.endpoints),
-        "HOLDFAST_NAMESPACE": hf.namespace,
-        "PYTHONPATH": f"{PACKAGE}/src:{PACKAGE}/tests",
-    }
+    command = [sys.executable, Path(__file__).with_name("step_agent.py"), "async", "parent"]
+    env = bare_environment(
+        HOLDFAST_ENDPOINTS=",".join(cluster.endpoints),
+        HOLDFAST_NAMESPACE=hf.namespace,
+        PYTHONPATH=f"{PACKAGE}/src:{PACKAGE}/tests",
+    )
     kills = []
 
     async def child(task):

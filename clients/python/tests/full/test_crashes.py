@@ -5,7 +5,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from cluster import PATIENCE_S
+from cluster import PATIENCE_S, bare_environment
 from steps_lib import ended, lose_tasks, register
 
 WORKER = """
@@ -28,8 +28,8 @@ def test_only_the_task_that_kills_its_worker_fails(cluster, hf):
     for _ in range(3):
         lose_tasks(hf, len(ids))
 
-    command = ["setpriv", "--pdeathsig=KILL", sys.executable, "-B", "-c", WORKER]
-    env = {"HOLDFAST_ENDPOINTS": cluster.endpoints[0], "HOLDFAST_NAMESPACE": hf.namespace}
+    command = ["setpriv", "--pdeathsig=KILL", sys.executable, "-c", WORKER]
+    env = bare_environment(HOLDFAST_ENDPOINTS=cluster.endpoints[0], HOLDFAST_NAMESPACE=hf.namespace)
     env["PYTHONPATH"] = Path(__file__).parents[2] / "src"
     crashed = subprocess.run(command, env=env, timeout=PATIENCE_S)
     assert crashed.returncode == -signal.SIGKILL

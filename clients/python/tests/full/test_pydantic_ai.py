@@ -25,7 +25,7 @@ from pydantic_ai import (
 from pydantic_ai.capabilities import ModelFallback
 from pydantic_ai.exceptions import ModelRateLimitError
 
-from cluster import until
+from cluster import bare_environment, until
 from holdfast_client import InvalidArgument, Release
 from holdfast_client.pydantic_ai import HoldfastDurability, current_step, durable, write_draft
 from pydantic_ai_lib import agent_of, call, results_in, scripted
@@ -80,12 +80,12 @@ class Shop:
 
 def test_a_kill_in_model_call_20_of_25_repeats_only_that_call(cluster, hf):
     hf.tasks.create("a", id="t", backoff_ms=1)
-    command = [sys.executable, "-B", PACKAGE / "tests/pydantic_ai_lib.py"]
-    env = {
-        "HOLDFAST_ENDPOINTS": cluster.endpoints[0],
-        "HOLDFAST_NAMESPACE": hf.namespace,
-        "PYTHONPATH": PACKAGE / "src",
-    }
+    command = [sys.executable, PACKAGE / "tests/pydantic_ai_lib.py"]
+    env = bare_environment(
+        HOLDFAST_ENDPOINTS=cluster.endpoints[0],
+        HOLDFAST_NAMESPACE=hf.namespace,
+        PYTHONPATH=PACKAGE / "src",
+    )
     assert subprocess.run(command, env=env).returncode == -signal.SIGKILL
     with subprocess.Popen(command, env=env) as worker:
         try:

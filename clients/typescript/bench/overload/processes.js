@@ -41,7 +41,7 @@ export const throttle = (share, pids) =>
 export async function startApplication(webProgram, endpoint) {
   const { WORKER_PYTHON } = process.env
   const worker = WORKER_PYTHON
-    ? [WORKER_PYTHON, '-B', pathOf('../../../python/bench/overload.py')]
+    ? [WORKER_PYTHON, pathOf('../../../python/bench/overload.py')]
     : [process.execPath, pathOf('worker.js')]
   const commands = [...Array(WEB_SERVERS).fill([process.execPath, pathOf(webProgram)]), ...Array(WORKERS).fill(worker)]
   const all = commands.map((command, i) => start(...command, i, endpoint ?? i % NODES))

@@ -16,7 +16,7 @@ import * as previous from '../ai-versions/node_modules/ai-previous/dist/index.mj
 import { App } from '../lib/ai-app.js'
 import { Page, plain, textOf } from '../lib/ai-chat.js'
 import { Cluster, rounds, until } from '../lib/cluster.js'
-import { PACKAGE, TOP } from '../lib/project.js'
+import { BARE_ENV, PACKAGE, TOP } from '../lib/project.js'
 import * as python from '../lib/python-route/adapter.js'
 import { startService } from '../lib/reasoning-services.js'
 
@@ -29,8 +29,8 @@ const hf = cluster.client({ onError() {} })
 function startWorker() {
   const paths = ['src', 'tests'].map((name) => join(TOP, 'clients/python', name))
   const PYTHONPATH = paths.concat(process.env.PYTHONPATH ?? []).join(delimiter)
-  const command = [join(TOP, 'build-python/bin/python'), '-B', join(PACKAGE, 'test/lib/python_workers.py')]
-  const env = { PATH: process.env.PATH, PYTHONPATH, HOLDFAST_ENDPOINTS: cluster.endpoints[0] }
+  const command = [join(TOP, 'build-python/bin/python'), join(PACKAGE, 'test/lib/python_workers.py')]
+  const env = { ...BARE_ENV, PYTHONPATH, HOLDFAST_ENDPOINTS: cluster.endpoints[0] }
   return spawn('setpriv', ['--pdeathsig=KILL', ...command], { env, stdio: ['ignore', 'ignore', 'inherit'] })
 }
 

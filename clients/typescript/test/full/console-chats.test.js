@@ -31,7 +31,7 @@ afterEach(() => assertClean(page))
 function start(t, hf, program, ...words) {
   const settings = { HOLDFAST_ENDPOINTS: cluster.endpoints[0], HOLDFAST_NAMESPACE: hf?.namespace }
   const PYTHONPATH = ['src', 'tests'].map((name) => join(TOP, 'clients/python', name)).join(':')
-  const env = { ...process.env, ...settings, MODEL_URL: '', PYTHONPATH, PYTHONDONTWRITEBYTECODE: '1' }
+  const env = { ...process.env, ...settings, MODEL_URL: '', PYTHONPATH }
   const child = spawn('setpriv', ['--pdeathsig=KILL', program, ...words], {
     env,
     stdio: ['ignore', 'ignore', 'inherit'],

@@ -23,7 +23,7 @@ let cluster
 /** Starts a program in the project. Its `output` grows, and it is killed after the test. */
 function start(t, [program, ...words], { namespace } = {}) {
   const settings = { ENDPOINTS: cluster.endpoints.join(), TOKEN: cluster.token, CA: 'ca.pem', NAMESPACE: namespace }
-  const env = { ...process.env, COPILOTKIT_TELEMETRY_DISABLED: 'true', PYTHONDONTWRITEBYTECODE: '1' }
+  const env = { ...process.env, COPILOTKIT_TELEMETRY_DISABLED: 'true' }
   for (const [name, value] of Object.entries(settings)) env[`HOLDFAST_${name}`] = value
   const child = Object.assign(spawn(program, words, { cwd: project.application, env }), { output: '' })
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (child.output += text))

@@ -8,6 +8,9 @@ import { promisify } from 'node:util'
 
 export const PACKAGE = fileURLToPath(new URL('../..', import.meta.url))
 export const TOP = join(PACKAGE, '../..')
+const { PATH, NODE_COMPILE_CACHE, PYTHONPYCACHEPREFIX } = process.env
+/** For a process of the tests that must not see the user's variables. */
+export const BARE_ENV = { PATH, NODE_COMPILE_CACHE, PYTHONPYCACHEPREFIX }
 
 /** The fenced blocks of JavaScript in a page. */
 export const codeOf = (page) =>

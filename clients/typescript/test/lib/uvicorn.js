@@ -6,7 +6,7 @@ import { connect } from 'node:net'
 import { join } from 'node:path'
 
 import { takePort, until } from './cluster.js'
-import { TOP } from './project.js'
+import { BARE_ENV, TOP } from './project.js'
 
 function isListening(port) {
   const socket = connect(port, '127.0.0.1')
@@ -20,10 +20,10 @@ function isListening(port) {
 export async function startUvicorn(app, { cwd, env }) {
   const port = await takePort()
   const flags = [`--port=${port}`, '--log-level=warning', '--timeout-keep-alive=3600']
-  const command = [join(TOP, 'build-python/bin/python'), '-B', '-m', 'uvicorn', app, ...flags]
+  const command = [join(TOP, 'build-python/bin/python'), '-m', 'uvicorn', app, ...flags]
   const server = spawn('setpriv', ['--pdeathsig=KILL', ...command], {
     cwd,
-    env: { PATH: process.env.PATH, PYTHONPATH: join(TOP, 'clients/python/src'), ...env },
+    env: { ...BARE_ENV, PYTHONPATH: join(TOP, 'clients/python/src'), ...env },
     stdio: ['ignore', 'ignore', 'inherit'],
   })
   server.unref()
