@@ -69,8 +69,9 @@ static bool is_protected(void *data)
     return status.index == f->state->index && restore_newest(f) == f->state->index;
 }
 
-/* Only the removal of the newest incremental backup cannot be noticed. */
-static void harm_each(struct archive_fixture *f)
+/* Only the removal of the newest incremental backup cannot be noticed. Unless @is_whole, the
+ * objects take the kinds of harm in turn. */
+static void harm_each(struct archive_fixture *f, bool is_whole)
 {
     struct archive_fixture_object *objects;
     struct catalog catalog;
@@ -91,6 +92,9 @@ static void harm_each(struct archive_fixture *f)
             const bool is_hidden = harm == HARM_REMOVAL && strstr(objects[i].name, last) != NULL;
             uint64_t index;
 
+            if (!is_whole && harm != i % (HARM_TRUNCATION + 1)) {
+                continue;
+            }
             archive_harm(f->repository, objects[i].name, (enum harm_kind)harm);
             index = restore_newest(f);
             assert_true(index == 0 || index == catalog.last_index || is_hidden);
@@ -105,21 +109,22 @@ static void harm_each(struct archive_fixture *f)
             archive_harm_reset(f->repository, objects, n);
         }
     }
-    assert_in_range(n_refused, 1, 2 * n); /* Most have another route. */
+    /* Most have another route. */
+    assert_in_range(n_refused, is_whole ? 1 : 0, is_whole ? 2 * n : n - 1);
     archive_fixture_forget_objects(objects, n);
     catalog_close(&catalog);
 }
 
 static void in_a_directory(void **state)
 {
-    harm_each(*state);
+    harm_each(*state, true);
 }
 
 static void encrypted(void **state)
 {
     struct master_keys *keys = archive_fixture_use_key(*state);
 
-    harm_each(*state);
+    harm_each(*state, test_is_full());
     master_keys_close(keys);
 }
 
@@ -132,7 +137,7 @@ static void in_s3(void **state)
     assert_int_equal(setenv("no_proxy", "*", 1), 0);
     (void)snprintf(url, sizeof url, "s3://archive/holdfast?endpoint=%s", s3_stub_url(stub));
     archive_fixture_use_url(*state, url);
-    harm_each(*state);
+    harm_each(*state, test_is_full());
     s3_stub_close(stub);
 }
 
@@ -147,7 +152,7 @@ static void in_postgres(void **state)
     assert_true(postgres_server_open(&server));
     (void)snprintf(url, sizeof url, "postgres://admin@127.0.0.1:%u/postgres", server.port);
     archive_fixture_use_url(*state, url);
-    harm_each(*state);
+    harm_each(*state, test_is_full());
     postgres_server_remove(&server);
 }
 

@@ -1,10 +1,11 @@
 import asyncio
 import inspect
 import os
+from collections import defaultdict
 
 import pytest
 
-from cluster import Cluster, empty_client
+from cluster import Cluster, empty_client, rounds
 from dev_nodes import DevNodes
 from fake import Fake
 
@@ -36,6 +37,25 @@ def hf(cluster):
 def dev(tmp_path_factory):
     with DevNodes(tmp_path_factory.mktemp("dev")) as nodes:
         yield nodes
+
+
+def pytest_collection_modifyitems(items):
+    """If a module's VARIANT names a fixture with parameters, its cases take these in turn.
+
+    With HOLDFAST_TEST_ROUNDS, each case runs in every variant.
+    """
+    if rounds(0, 1):
+        return
+    cases = defaultdict(list)
+    for item in items:
+        name = getattr(item.module, "VARIANT", None)
+        if name in item.fixturenames:
+            others = {key: value for key, value in item.callspec.params.items() if key != name}
+            cases[item.path, item.originalname, repr(others)].append(item)
+    for number, variants in enumerate(cases.values()):
+        for item in variants:
+            if item is not variants[number % len(variants)]:
+                items.remove(item)
 
 
 def pytest_pyfunc_call(pyfuncitem):

@@ -52,14 +52,15 @@ for (const place of ['a follower', 'the leader']) {
   })
 }
 
-test('each of 5000 tasks starts over once when the leader is killed during their retry', async () => {
+test('each of 2001 tasks starts over once when the leader is killed during their retry', async () => {
+  // A retry takes 1000 tasks at a time, so this needs three steps.
   const worker = await registerWorker(cluster, 'default', 'bot', 'w')
   await createTasks(
     cluster,
     'default',
-    times(5000, (i) => ({ id: `t${i}`, agent_id: 'bot' })),
+    times(2001, (i) => ({ id: `t${i}`, agent_id: 'bot' })),
   )
-  await failTasks(cluster, 'default', worker, 5000, { type: 'First' })
+  await failTasks(cluster, 'default', worker, 2001, { type: 'First' })
   const leader = await cluster.leader()
   await openOn(
     nodes.find((it) => it !== leader),
@@ -82,10 +83,10 @@ test('each of 5000 tasks starts over once when the leader is killed during their
   })
   await page.getByRole('button', { name: 'Retry all' }).click()
   await page.getByRole('dialog').getByRole('button', { name: 'Retry' }).click()
-  assert.match(await page.locator('.notice').textContent(), /^Retried 5\s000 tasks\.$/)
+  assert.match(await page.locator('.notice').textContent(), /^Retried 2\s001 tasks\.$/)
 
   const { queued, failed } = await api('GET', `${NS}/agents/bot`)
-  assert.deepEqual({ queued, failed }, { queued: 4990, failed: 10 })
+  assert.deepEqual({ queued, failed }, { queued: 1991, failed: 10 })
   await cluster.startNode(leader)
 })
 

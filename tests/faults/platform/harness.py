@@ -141,6 +141,11 @@ class Run:
             self._history.close()
 
 
+def rounds(few, many):
+    """`few` by default, and `many` times $HOLDFAST_TEST_ROUNDS in a full run."""
+    return int(os.environ.get("HOLDFAST_TEST_ROUNDS") or 0) * many or few
+
+
 def argument_parser(description):
     """A parser with the options that all tests have."""
     parser = argparse.ArgumentParser(description=description)
@@ -196,9 +201,11 @@ def main(tests, options):
 
 
 def main_of(description, *tests):
-    """For a program whose only option chooses among `tests`."""
+    """For a program whose only options choose among `tests`."""
     by_name = {test.__name__: test for test in tests}
     parser = argument_parser(description)
     parser.add_argument("--only", choices=by_name, action="append", help="run only this test")
+    parser.add_argument("--except", choices=by_name, dest="omitted", help="run all other tests")
     arguments = parser.parse_args()
-    main([by_name[name] for name in arguments.only or by_name], arguments)
+    names = [name for name in arguments.only or by_name if name != arguments.omitted]
+    main([by_name[name] for name in names], arguments)

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from cluster import DAEMON
+from cluster import DAEMON, rounds
 from tap import Tap, interrupt
 
 # These use files and repositories, and send no request to a node.
@@ -274,8 +274,16 @@ def steps(requests):
     return sum(min(len(list(same)), 5) for _, same in itertools.groupby(requests))
 
 
-@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGINT], ids=["kill", "ctrl-c"])
-@pytest.mark.parametrize("case", CASES, ids=lambda case: case.command)
+# With few rounds, the cases take the two signals in turn.
+INTERRUPTIONS = [
+    pytest.param(case, number, id=f"{case.command}-{number.name}")
+    for i, case in enumerate(CASES)
+    for turn, number in enumerate([signal.SIGKILL, signal.SIGINT])
+    if rounds(0, 1) or i % 2 == turn
+]
+
+
+@pytest.mark.parametrize(("case", "number"), INTERRUPTIONS)
 def test_an_interrupted_command_can_be_run_again(request, case, number):
     sh = request.getfixturevalue(case.on)
     command = f"holdfast {case.command} -t $PATIENCE_S"

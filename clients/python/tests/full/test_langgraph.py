@@ -48,6 +48,7 @@ HELLO = {"messages": ["hello"]}
 T = thread_of("t")
 
 CLUSTER = {"size": 3}
+VARIANT = "invoke"
 
 
 @pytest.fixture

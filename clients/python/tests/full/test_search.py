@@ -10,6 +10,7 @@ import numpy as np
 import pytest
 from langgraph.store.base import PutOp
 
+from cluster import rounds
 from holdfast_client import Conflict, InvalidArgument, encode_vector
 from holdfast_client.langgraph import HoldfastStore
 from langgraph_lib import PACKAGE
@@ -187,7 +188,8 @@ def test_compact_vectors_find_the_true_nearest(hf, example):
     """The sentences are those of a released manual, so they never change."""
     grep = ["git", "-C", TOP, "grep", "-h", "", "89624fe8", "--", "docs/*.md"]
     manual = subprocess.check_output(grep, text=True).replace("\n", " ")
-    sentences = [*dict.fromkeys(re.findall(r"[A-Z][a-z ,']{40,100}\.", manual))][:1200]
+    sentences = [*dict.fromkeys(re.findall(r"[A-Z][a-z ,']{40,100}\.", manual))]
+    del sentences[rounds(400, 1200) :]
     vectors = np.array(example["embed"](sentences))
     vectors /= np.linalg.norm(vectors, axis=1, keepdims=True)
     queries = vectors[::4]

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster import DAEMON, PATIENCE_S, Cluster, erase, until
+from cluster import DAEMON, PATIENCE_S, Cluster, bare_environment, erase, until
 from holdfast_client import Conflict, NotFound
 from relay import Relay
 from steps_lib import DAY_MS, as_kind, ended, run, said, say, statuses, suspended, working
@@ -25,6 +25,7 @@ TOP = PACKAGE.parents[1]
 PAGE = "\n".join(re.findall(r"(?s)```python\n(.*?)```", (PACKAGE / "docs/steps.md").read_text()))
 
 CLUSTER = {"size": 3}
+VARIANT = "kind"
 
 
 @pytest.fixture(params=["def", "async"])
@@ -33,16 +34,16 @@ def kind(request):
 
 
 def environment(hf, endpoints, path=f"{PACKAGE}/src:{PACKAGE}/tests"):
-    return {
-        "HOLDFAST_ENDPOINTS": ",".join(endpoints),
-        "HOLDFAST_NAMESPACE": hf.namespace,
-        "PYTHONPATH": path,
-    }
+    return bare_environment(
+        HOLDFAST_ENDPOINTS=",".join(endpoints),
+        HOLDFAST_NAMESPACE=hf.namespace,
+        PYTHONPATH=path,
+    )
 
 
 def supervise(hf, endpoints, kind, handler):
     """Restarts the worker until the task has ended. Returns how often it was killed."""
-    command = [sys.executable, "-B", Path(__file__).with_name("step_agent.py"), kind, handler]
+    command = [sys.executable, Path(__file__).with_name("step_agent.py"), kind, handler]
     kills = 0
     while True:
         with subprocess.Popen(command, env=environment(hf, endpoints)) as worker:
@@ -269,7 +270,7 @@ def test_a_task_alternates_between_the_released_client_and_this_one(cluster, hf,
     archive = tmp_path / "client.zip"
     source = f"{commit}:clients/python/src"
     subprocess.run(["git", "-C", TOP, "archive", "-o", archive, source], check=True)
-    command = [sys.executable, "-B", Path(__file__).with_name("step_agent.py"), "async", "rounds"]
+    command = [sys.executable, Path(__file__).with_name("step_agent.py"), "async", "rounds"]
     hf.tasks.create("a", id="t")
     for number in range(4):
         client = archive if number % 2 == 0 else PACKAGE / "src"
@@ -283,10 +284,3 @@ def test_a_task_alternates_between_the_released_client_and_this_one(cluster, hf,
             hf.tasks.signal("t", f"go/{number}")
     assert ended(hf).result == ["declined", "tea", "rice"] * 3
     assert [item.value for item in hf.items.list(values=True)] == [1] * 15
-
-
-def test_the_code_of_the_manual_passes_mypy(tmp_path):
-    command = [sys.executable, "-m", "mypy", "--strict", "-c", PAGE]
-    subprocess.run(
-        command, cwd=tmp_path, env=os.environ | {"MYPYPATH": f"{PACKAGE}/src"}, check=True
-    )

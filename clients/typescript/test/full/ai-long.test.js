@@ -8,7 +8,7 @@ import * as current from 'holdfast-client/ai'
 
 import { App } from '../lib/ai-app.js'
 import { Page, say, textOf } from '../lib/ai-chat.js'
-import { Cluster, until } from '../lib/cluster.js'
+import { Cluster, rounds, until } from '../lib/cluster.js'
 import { gate, recordInto } from '../lib/integrations.js'
 import { importRelease } from '../lib/releases.js'
 
@@ -179,16 +179,17 @@ test('an answer of 900 KiB streams in order while each node is killed, and in a 
   for (const each of [page, late]) await each.endsWith(hf, ['go', whole])
 })
 
-test('while 200 answers of 900 KiB are written, short answers stream, and every answer is stored', ONCE, async (t) => {
+test('while long answers overfill the drafts, short answers stream, and every answer is stored', ONCE, async (t) => {
+  const count = rounds(100, 200) // At 900 KiB each, 92 exceed the 80 MiB that a node keeps.
   const pieces = piecesOf(900)
   const end = gate()
   let written = 0
   const answer = current.answerWith(() =>
     say(...pieces.flatMap((piece) => [piece, () => sleep(50)]), () => ++written && end),
   )
-  const worker = hf.worker('long', answer, { concurrency: 200, grace_ms: 0 })
+  const worker = hf.worker('long', answer, { concurrency: count, grace_ms: 0 })
   t.after(() => worker.close())
-  const ids = Array.from({ length: 200 }, () => hf.newId())
+  const ids = Array.from({ length: count }, () => hf.newId())
   for (const id of ids) {
     const data = { id: 'q', role: 'user', parts: [{ type: 'text', text: 'go' }] }
     await hf.sessions.append(id, [{ type: 'message', data }], { create: { user_id: 'ann' } })

@@ -1,6 +1,6 @@
 // A chat with a reasoning model continues after a stop, with the real packages of three providers.
 import assert from 'node:assert/strict'
-import { describe, test } from 'node:test'
+import { describe } from 'node:test'
 
 import { convertToModelMessages, stepCountIs, streamText } from 'ai'
 import * as current from 'holdfast-client/ai'
@@ -12,6 +12,7 @@ import { Cluster, until } from '../lib/cluster.js'
 import { gate } from '../lib/integrations.js'
 import { SERVICES, startService } from '../lib/reasoning-services.js'
 import { importRelease } from '../lib/releases.js'
+import { testOf } from '../lib/variants.js'
 
 const cluster = await Cluster.start({ size: 1 })
 const hf = cluster.client({ onError() {} })
@@ -96,6 +97,8 @@ async function forEachStop(t, name, check) {
 }
 
 function testService(name) {
+  const test = testOf(name, SERVICES)
+
   test(`${name}: after a stop at each chunk, the next message is answered with the partial text`, async (t) => {
     const stops = await forEachStop(t, name, async (app, page) => {
       const kept = structuredClone(page.messages)

@@ -12,6 +12,7 @@ import { textOf } from '../lib/ai-chat.js'
 import { modelOf, text } from '../lib/ai-model.js'
 import { listen } from '../lib/ai-server.js'
 import { Cluster, until } from '../lib/cluster.js'
+import { testOf } from '../lib/variants.js'
 
 const cluster = await Cluster.start({ size: 1 })
 const hf = cluster.client({ onError() {} })
@@ -55,6 +56,8 @@ async function appFor(t, way) {
 }
 
 for (const way of Object.keys(WAYS)) {
+  const test = testOf(way, Object.keys(WAYS))
+
   for (const [name, finish] of Object.entries({
     'no finish part': undefined,
     'no reason and no usage': OTHER,

@@ -5,6 +5,7 @@ import { after, before, beforeEach, describe, test } from 'node:test'
 import { PATIENCE_MS, takePort, until } from '../lib/cluster.js'
 import { ask, chatOf, click, newChat, openNewChat, send, showsAlert, showsDraft, usersOf } from '../lib/example-page.js'
 import { Example, inCheckout, launchBrowser, startModel } from '../lib/example.js'
+import { testOf } from '../lib/variants.js'
 
 const browser = await launchBrowser()
 const model = await startModel()
@@ -21,6 +22,7 @@ const linksOf = (page) => page.getByRole('navigation').getByRole('link')
 
 for (const [language, example] of Object.entries(examples)) {
   describe(`with the ${language} worker`, () => {
+    const test = testOf(language, Object.keys(examples))
     const { signIn, endsWith, newestTask } = usersOf(example, browser)
     let page
     before(async () => (page = await signIn('ann')))

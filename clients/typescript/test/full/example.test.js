@@ -7,9 +7,10 @@ import { after, test } from 'node:test'
 
 import { Holdfast } from 'holdfast-client'
 
-import { takePort, until } from '../lib/cluster.js'
+import { rounds, takePort, until } from '../lib/cluster.js'
 import { ask, chatOf, click, newChat, showsAlert, showsDraft, usersOf } from '../lib/example-page.js'
 import { Example, launchBrowser, startModel } from '../lib/example.js'
+import { testOf } from '../lib/variants.js'
 
 const browser = await launchBrowser()
 const example = new Example()
@@ -22,6 +23,7 @@ after(() => Promise.all([browser.close(), example.stop()]))
 
 /** `finish` lets the model end its answers, and `whole` matches one that has ended. */
 function testFaults(name, finish, whole) {
+  const test = testOf(name, ['a model at MODEL_URL', 'the fake'])
   let earlier // Requests to the model.
 
   async function beginAnswer(question) {
@@ -94,6 +96,7 @@ testFaults('the fake', () => {}, /^You wrote: “[^”]*”\n\nI am [^“]* real
 
 test('Ctrl-C stops everything, and the next start has the chats and the login', async () => {
   const [chat, pids] = [chatOf(ann), [example.pidOf('leader'), example.pidOf('worker')]]
+  const all = ['Freeze the worker', 'Kill the worker', 'Kill the leader']
   assert.equal(await example.stop(), 0)
   for (const pid of pids) assert.throws(() => process.kill(pid, 0), { code: 'ESRCH' })
   await ann.getByRole('status').getByText('Connecting').waitFor()
@@ -105,11 +108,8 @@ test('Ctrl-C stops everything, and the next start has the chats and the login', 
   await example.start({ PORT, MODEL_URL: model.url, MODEL: 'stand-in', MODEL_KEY: 'key' })
   await ann.goto(`${example.url}/#${chat}`)
   await endsWith(ann, 'question', 'answer')
-  assert.deepEqual(await ann.getByRole('navigation').getByRole('link').allTextContents(), [
-    'Freeze the worker',
-    'Kill the worker',
-    'Kill the leader',
-  ])
+  const titles = await ann.getByRole('navigation').getByRole('link').allTextContents()
+  assert.deepEqual(titles, rounds(0, 1) > 0 ? all : ['Kill the worker'])
 })
 
 testFaults('a model at MODEL_URL', model.finish, /^Answer \d+: <b>grüße<\/b> 🙂 end$/)

@@ -2,12 +2,11 @@
 // its requests. The test counts payments, approvals and stored answers, and compares them with docs/run-twice.md.
 // A new integration needs a row in ../lib/interruptions/programs.js.
 //
-// By default, each program gets one interruption, which HOLDFAST_TEST_SEED chooses. With HOLDFAST_TEST_ROUNDS=1, it
-// gets all. PROGRAMS and INTERRUPTIONS are regular expressions that select some by name.
+// By default, the programs take the interruptions in turn. With HOLDFAST_TEST_ROUNDS=1, each program gets all.
+// PROGRAMS and INTERRUPTIONS are regular expressions that select some by name.
 // With OUTAGE_SECONDS, the programs instead outlast a provider that is down, or cuts every response, for that long.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { randomInt } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
@@ -21,7 +20,6 @@ import { TOP } from '../lib/project.js'
 
 process.setMaxListeners(0) // Each cluster has one for the exit.
 const { env } = process
-const SEED = Number(env.HOLDFAST_TEST_SEED || randomInt(1e9))
 const OUTAGE_MS = 1000 * Number(env.OUTAGE_SECONDS ?? 0)
 /** More than the tenth of the default grace period in which a closing worker still starts steps. */
 const LEAVING_MS = 3000
@@ -54,7 +52,8 @@ async function retry(cells, assertEnd = () => {}) {
 
 /**
  * `run` gets the cells when each is held at its point, and releases them. `at` selects the points. `column` is the
- * interruption's column in the manual's table. After one that `mayCancel`, a task can end as cancelled.
+ * interruption's column in the manual's table. After one that `mayCancel`, a task can end as cancelled. `size` is the
+ * number of nodes that it needs, if that is more than one.
  */
 const INTERRUPTIONS = {
   'a deployment': {
@@ -80,6 +79,7 @@ const INTERRUPTIONS = {
   },
   'a killed leader': {
     column: 'killed leader',
+    size: 3,
     async run(cells, { cluster }) {
       const leader = await cluster.leader()
       for (const { gate } of cells) gate.lostResponses = 1
@@ -214,7 +214,7 @@ async function interrupt(t, table, points, interruption) {
 
   const outcomes = await Promise.allSettled(held.map((cell) => check(cell, table.program, interruption)))
   const faults = outcomes.flatMap(({ reason }, i) => (reason ? `${held[i].point}: ${reason.message}` : []))
-  assert(faults.length === 0, `HOLDFAST_TEST_SEED=${SEED}\n${faults.join('\n')}`)
+  assert(faults.length === 0, faults.join('\n'))
   const repeats = outcomes.flatMap(({ value }, i) => value.map((tool) => `${tool} (${held[i].point})`))
   assert.equal(repeats.length > 0, mayRepeat(table.program.kind, interruption.column), 'the manual says otherwise')
   t.diagnostic(`${t.name}: ${held.length} points; paid again: ${repeats.join(', ') || 'nothing'}`)
@@ -223,11 +223,14 @@ async function interrupt(t, table, points, interruption) {
 const selected = (all, pattern) => Object.entries(all).filter(([name]) => new RegExp(pattern ?? '').test(name))
 
 async function runRow(t, program, number) {
-  const table = await Table.start(t, program)
-  const points = await pointsOf(table)
-  const possible = selected(INTERRUPTIONS, env.INTERRUPTIONS).filter(([, { at = Boolean }]) => points.some(at))
+  const all = selected(INTERRUPTIONS, env.INTERRUPTIONS)
   const isWhole = rounds(0, 1) > 0 || env.INTERRUPTIONS !== undefined
-  for (const [name, interruption] of isWhole ? possible : [possible[(SEED + number) % possible.length]]) {
+  // If the program has no point for the interruption whose turn it is, it gets the next possible one.
+  const inTurn = all.map((_, i) => all[(number + i) % all.length])
+  const table = await Table.start(t, program, isWhole ? 3 : (inTurn[0][1].size ?? 1))
+  const points = await pointsOf(table)
+  const isPossible = ([, { at = Boolean }]) => points.some(at)
+  for (const [name, interruption] of isWhole ? all.filter(isPossible) : [inTurn.find(isPossible)]) {
     await t.test(`${t.name}, ${name}`, (t) => interrupt(t, table, points, interruption))
   }
 }

@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url'
 
 import { Cluster, PATIENCE_MS } from '../cluster.js'
 import { emptyClient } from '../integrations.js'
-import { PACKAGE, TOP } from '../project.js'
+import { BARE_ENV, PACKAGE, TOP } from '../project.js'
 import { Gate } from './gate.js'
 import { LATER_QUESTION, QUESTION } from './provider.js'
 
@@ -27,8 +27,8 @@ class Host {
     const command =
       'main.js' in files
         ? [process.execPath, join(HERE, 'host.js')]
-        : [join(TOP, 'build-python/bin/python'), '-B', join(HERE, 'host.py')]
-    const env = { PATH: process.env.PATH, PYTHONPATH: join(TOP, 'clients/python/src') }
+        : [join(TOP, 'build-python/bin/python'), join(HERE, 'host.py')]
+    const env = { ...BARE_ENV, PYTHONPATH: join(TOP, 'clients/python/src') }
     this.files = files
     this.process = spawn('setpriv', ['--pdeathsig', 'KILL', ...command], { cwd, env })
     this.process.stderr.on('data', (text) => (this.log += text))
@@ -108,7 +108,7 @@ export class Table {
   #hosts = []
   #cells = []
 
-  static async start(t, program, size = 3) {
+  static async start(t, program, size) {
     const table = Object.assign(new Table(), { program, cluster: await Cluster.start({ size }) })
     const modules = join(table.cluster.directory, 'node_modules')
     mkdirSync(modules)
