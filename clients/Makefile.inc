@@ -74,6 +74,7 @@ clients_tests = \
 	clients/python/tests/full/test_many_tasks.py \
 	clients/python/tests/full/test_moving.py \
 	clients/python/tests/full/test_moving_jobs.py \
+	clients/python/tests/full/test_oldest_versions.py \
 	clients/python/tests/full/test_openai_agents.py \
 	clients/python/tests/full/test_openai_agents_runs.py \
 	clients/python/tests/full/test_outage_pages.py \

@@ -16,6 +16,7 @@ EXTRA_DIST += \
 	tools/check-execution \
 	tools/check-includes \
 	tools/check-links.mjs \
+	tools/check-source-archive \
 	tools/check-test-lists \
 	tools/build-client \
 	tools/builds.sh \

@@ -107,7 +107,7 @@ describe_record() {
 # Print the names of the environment variables that are set and change what the tests cover. Such a run is not recorded.
 # HOLDFAST_TEST_ROUNDS is printed only if it is not a positive integer.
 changed_settings() {
-    compgen -e | grep -xE 'SKIP_RELEASE_TESTS|TIDY_SINCE|FUZZ_SECONDS|SIM_(FROM|SEEDS|NEW_SEEDS)|MUTATION_SEEDS|HOLDFAST_(TEST_SEED|PLATFORM_.*|STATE_MB|ARCHIVE_.*)' || true
+    compgen -e | grep -xE 'SKIP_RELEASE_TESTS|FEATURE_TESTS_RAN|TIDY_SINCE|FUZZ_SECONDS|SIM_(FROM|SEEDS|NEW_SEEDS)|MUTATION_SEEDS|HOLDFAST_(TEST_SEED|PLATFORM_.*|STATE_MB|ARCHIVE_.*)' || true
     [[ $HOLDFAST_TEST_ROUNDS =~ ^[1-9][0-9]*$ ]] || echo HOLDFAST_TEST_ROUNDS
 }
 

@@ -117,16 +117,24 @@ list_omitted() {
         $1 == why { part = $2; sub(/^[^ ]+ [^ ]+ /, ""); print "  " part ": " $0 }' <<<"$omitted"
 }
 
+# The seconds of CPU time that all processes of this machine have used since it started.
+machine_cpu() { awk -v hz="$(getconf CLK_TCK)" '$1 == "cpu" { printf "%d\n", ($2 + $3 + $4 + $7 + $8) / hz }' /proc/stat; }
+first_machine_cpu=$(machine_cpu)
+
+# Rank the programs by CPU time. Their elapsed time mostly shows waiting.
 list_durations() {
-    printf '\nSlowest programs:\n'
-    LC_ALL=C sort -rn <<<"$durations" |
-        LC_ALL=C awk 'NF && NR <= 15 { printf "%8.1f s  %s (%s)\n", $1, $4, $3 }'
-    printf '\nTime of each part, added up over its programs, of which several run at once:\n'
-    LC_ALL=C awk '
-        NF && !($3 in seconds) { order[++n] = $3 }
-        NF { seconds[$3] += $1; cpu[$3] += $2 }
-        END { for (i = 1; i <= n; i++) printf "%8d s  %-10s  %5d s of CPU time\n", seconds[order[i]], order[i], cpu[order[i]] }' \
-        <<<"$durations"
+    printf '%s' "$durations" >"$builds/durations"
+    printf '\nThe programs with the most CPU time:\n     CPU   elapsed\n'
+    LC_ALL=C sort -k2,2rn "$builds/durations" |
+        LC_ALL=C awk 'NR <= 40 && $2 >= 2 { printf "%6.1f s  %6.1f s  %s (%s)\n", $2, $1, $4, $3 }'
+    printf '\nThe CPU time of each part:\n'
+    LC_ALL=C awk -v machine=$(($(machine_cpu) - first_machine_cpu)) '
+        !($3 in cpu) { order[++n] = $3 }
+        { cpu[$3] += $2; sum += $2 }
+        END {
+            for (i = 1; i <= n; i++) printf "%6d s  %s\n", cpu[order[i]], order[i]
+            printf "%6d s  in all. The machine has used %d s, which includes processes that no test has waited for.\n", sum, machine
+        }' "$builds/durations"
 }
 
 # Warn if the system clock jumped during the run, as it does when a virtual machine resumes. Cluster time catches up only

@@ -91,4 +91,4 @@ jobs:
             build/**/*.log
             build-tests/**/*.log
             build-tests/**/*.out
-            build-tests/clang/crash-*
+            build-tests/fuzz/crash-*

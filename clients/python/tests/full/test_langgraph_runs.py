@@ -1,6 +1,6 @@
 """Runs from `prepare` at breakpoints, in closing workers and in cancelled tasks.
 
-These rely on details of LangGraph, so test_versions.py also runs them with its oldest version.
+These rely on details of LangGraph, so test_oldest_versions.py runs them too.
 """
 
 import asyncio

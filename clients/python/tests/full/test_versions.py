@@ -1,55 +1,17 @@
-"""The package works with the oldest versions that pyproject.toml accepts, and the newest Python.
-
-All other tests run with the newest supported ones, which the requirements files pin.
-The oldest versions of the extras are tested only with HOLDFAST_TEST_ROUNDS.
-"""
+"""The package declares what it imports, and works with the newest Python."""
 
 import ast
 import shutil
 import subprocess
 import sys
-import tomllib
 from importlib.metadata import packages_distributions, version
-from pathlib import Path
 
 import pytest
-from packaging.requirements import Requirement
 
-from cluster import rounds
+from declared import CORE_TESTS, EXTRAS, PACKAGE, requirements_of
 
-PACKAGE = Path(__file__).parents[2]
-PROJECT = tomllib.loads((PACKAGE / "pyproject.toml").read_text())["project"]
-# By extra: the tests, and the packages that only they need.
-TESTS = {
-    "": (["_async", "_sync", "test_traps.py", "test_worker.py"], []),
-    "ai": (["full/test_chat_route.py"], []),
-    "langgraph": (
-        [f"full/test_langgraph{part}.py" for part in ("", "_model", "_runs", "_store")],
-        ["langgraph-checkpoint-conformance"],
-    ),
-    "openai-agents": (["full/test_openai_agents.py", "full/test_openai_agents_runs.py"], ["mypy"]),
-    "pydantic-ai": (["full/test_pydantic_ai.py"], []),
-}
-# By extra: pytest's arguments for its chat worker. These run without a provider's package.
-CHAT = "full/test_chat_workers.py", "-k"
-CHAT_TESTS = {
-    "langgraph": [
-        "full/test_chat_langgraph.py",
-        *CHAT,
-        "langgraph and not (ends_early or per_call)",
-    ],
-    "pydantic-ai": ["full/test_chat_pydantic_ai.py", *CHAT, "pydantic_ai and not ends_early"],
-}
-# No release of LangChain declares the oldest versions of both LangGraph and langchain-core.
-LANGCHAIN = "langchain==1.3.9"
 # Some packages of the other tests do not support it yet.
 NEWEST_PYTHON = "python3.15"
-EXTRAS = ["", *PROJECT["optional-dependencies"]]
-
-
-def requirements_of(extra):
-    lines = PROJECT["optional-dependencies"][extra] if extra else PROJECT["dependencies"]
-    return [Requirement(line) for line in lines]
 
 
 def test_each_imported_package_is_declared():
@@ -76,26 +38,6 @@ def test_each_range_has_two_ends_and_includes_the_pinned_version(extra):
         assert version(each.name) in each.specifier
 
 
-@pytest.mark.parametrize("extra", EXTRAS[: rounds(1, len(EXTRAS))])
-def test_the_oldest_versions_pass_the_tests(extra, tmp_path, monkeypatch):
-    monkeypatch.setenv("HOLDFAST_TEST_ROUNDS", "0")  # The pinned versions get the long runs.
-    files, tools = TESTS[extra]
-    pins = [str(each).replace(">=", "==") for each in requirements_of(extra)]
-    pins += [f"{name}=={version(name)}" for name in ["pytest", *tools]]
-    python = tmp_path / "bin/python"
-    commands = [
-        [sys.executable, "-m", "venv", tmp_path],
-        [python, "-m", "pip", "install", "-q", "--no-compile", *PROJECT["dependencies"], *pins],
-        [python, "-m", "pytest", "-q", "--tb=short", *files],
-    ]
-    if extra == "langgraph":
-        commands.append([python, "-m", "pip", "install", "-q", "--no-deps", LANGCHAIN])
-    if extra in CHAT_TESTS:
-        commands.append([python, "-m", "pytest", "-q", "--tb=short", *CHAT_TESTS[extra]])
-    for command in commands:
-        subprocess.run(command, cwd=PACKAGE / "tests", check=True)
-
-
 def test_the_newest_python_passes_the_tests(tmp_path, monkeypatch):
     monkeypatch.setenv("HOLDFAST_TEST_ROUNDS", "0")
     if not (newest := shutil.which(NEWEST_PYTHON)):
@@ -104,6 +46,6 @@ def test_the_newest_python_passes_the_tests(tmp_path, monkeypatch):
     for command in (
         [newest, "-m", "venv", tmp_path],
         [python, "-m", "pip", "install", "-q", "--no-compile", "-r", "requirements.txt"],
-        [python, "-m", "pytest", "-q", "--tb=short", *TESTS[""][0]],
+        [python, "-m", "pytest", "-q", "--tb=short", *CORE_TESTS],
     ):
         subprocess.run(command, cwd=PACKAGE / "tests", check=True)
