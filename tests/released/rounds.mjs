@@ -35,7 +35,9 @@ const answer = async (task) => (await HoldfastSession.run(task, 'Pay.', runAgent
 const worker = hf.worker(id, answer)
 if (phase === 'begin') await hf.tasks.create({ agent_id: id, id, session_id: id, user_id: 'ada' })
 const task = await hf.tasks.wait(id)
-assert.deepEqual([task.error, task.result], [null, 'receipt'])
+// The exit of the first worker is a failed attempt, unless an import has queued the task again.
+const failures = task.attempts.map(({ error }) => error.type).filter((type) => type !== 'worker-lost')
+assert.deepEqual([task.status, failures, task.result], ['succeeded', [], 'receipt'])
 assert.deepEqual(
   (await new HoldfastSession(hf, id).getItems()).map(({ type }) => type),
   ['message', 'function_call', 'function_call_result', 'message'],

@@ -58,7 +58,8 @@ if phase == "begin":
     hf.tasks.create(name, id=name, session_id=name, user_id="ada")
 with working(hf, answer, name):
     task = ended(hf, name)
-assert (task.error, task.result) == (None, "receipt"), task
+failures = [each.error.type for each in task.attempts if each.error.type != "worker-lost"]
+assert (task.status, failures, task.result) == ("succeeded", [], "receipt"), task
 kinds = [
     item.get("role") or item["type"] for item in asyncio.run(HoldfastSession(hf, name).get_items())
 ]
