@@ -60,6 +60,8 @@ def finish():
         assert outlines == [["stop"], ["Half"], ["C"], ["Half and C"]], outlines
     counts = [assistant.count(tool) for tool in ("look", "pay")]
     assert counts == [len(FRAMEWORKS)] * 2, counts
+    for tool in "look", "pay":  # A run with another prefix counts in the same items.
+        hf.items.delete(f"count/{tool}")
 
 
 with working(hf, answer, concurrency=4):
