@@ -399,14 +399,30 @@ static void end_hold_for_space(struct journal_files *files)
              files->unheld_index, files->directory);
 }
 
+static void warn_of_drop(const struct journal_files *files, const struct file *file, bool is_short)
+{
+    char why[64] = "has reached its size limit";
+    struct files_space space;
+
+    if (is_short && files_space(files->directory, &space, NULL) == STATUS_OK) {
+        (void)snprintf(why, sizeof why, "is on a disk with only %" PRIu64 " MiB free", /* Fits. */
+                       space.free_bytes >> 20);
+    }
+    log_warn("journal",
+             "dropped entries up to {index}%" PRIu64
+             " although some may not be archived: \"{file.directory}%s\" %s",
+             file->last_index, files->directory, why);
+}
+
 static void keep_in_bounds(struct journal_files *files)
 {
     for (unsigned n = 0; n_closed(files) > 0; n++) {
         const struct file *first = &files->list[0];
         bool is_full = files->n_lifts == 0 &&
                        files->bytes + files->options.file_bytes > files->options.max_bytes;
+        bool is_short = is_short_of_disk(files);
 
-        if (is_short_of_disk(files)) {
+        if (is_short) {
             if (is_held(files, first)) {
                 end_hold_for_space(files);
             }
@@ -414,11 +430,7 @@ static void keep_in_bounds(struct journal_files *files)
             return;
         }
         if (first->last_index > files->released_index) {
-            log_warn("journal",
-                     "dropped entries up to {index}%" PRIu64
-                     " although some may not be archived: \"{file.directory}%s\" has reached its "
-                     "size limit",
-                     first->last_index, files->directory);
+            warn_of_drop(files, first, is_short);
         }
         drop_first(files);
     }
