@@ -1,5 +1,7 @@
 #include "base/core/budget.h"
 
+#include <sys/param.h>
+
 #include "base/core/limits.h"
 
 /* The range of budget.kept_bytes, the free memory that malloc() keeps in a heap (M_TOP_PAD).
@@ -18,6 +20,13 @@
  * pages: more records share each page, and the worst flush makes no more disk requests. */
 #define FULL_FLUSH_BYTES      (128U << 20)
 #define FULL_CHECKPOINT_BYTES (64U << 20)
+/* A flush writes every changed record to new pages, and the next flush is collected meanwhile. The
+ * log holds two checkpoint intervals. So these three take a quarter of the free disk space each. */
+#define DISK_FLUSH_PARTS       4U
+#define DISK_CHECKPOINT_PARTS  8U
+#define DISK_LEAST_FLUSH_BYTES (16U << 20)
+/* One file of the log, which is removed only as a whole. */
+#define DISK_LEAST_CHECKPOINT_BYTES (8U << 20)
 
 /* How much of @range a machine with @memory_bytes gets: none up to @from_bytes, all from @to_bytes
  * on, and in proportion between them. */
@@ -62,6 +71,21 @@ struct budget budget_of(uint64_t memory_bytes)
         .kept_bytes = scale(memory_bytes, LEAST_KEPT_BYTES, MOST_KEPT_BYTES),
         .waits_for_large_flush = memory_bytes < BUDGET_FULL_BYTES,
     };
+}
+
+struct budget budget_on_disk(struct budget budget, uint64_t free_bytes, uint64_t page_bytes)
+{
+    const uint64_t flush_bytes = MAX(free_bytes / DISK_FLUSH_PARTS, DISK_LEAST_FLUSH_BYTES);
+
+    budget.waits_for_large_flush = budget.waits_for_large_flush || flush_bytes < budget.flush_bytes;
+    budget.flush_bytes = MIN(budget.flush_bytes, flush_bytes);
+    budget.flush_pages = MIN(budget.flush_pages, flush_bytes / page_bytes);
+    return budget;
+}
+
+uint64_t budget_checkpoint_on_disk(uint64_t free_bytes)
+{
+    return MAX(free_bytes / DISK_CHECKPOINT_PARTS, DISK_LEAST_CHECKPOINT_BYTES);
 }
 
 /* Returns BUDGET_LEAST_BYTES, clamped to between 1/4 and 3/4 of @address_bytes. */

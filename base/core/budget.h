@@ -1,4 +1,4 @@
-/* Memory limits for a node's queues and buffers, scaled to the memory available.
+/* Limits for a node's queues and buffers, scaled to the memory and disk space available.
  *
  * A lower limit can only delay a request or cause a 503, and the largest request always fits. A
  * command's result never depends on the budget, because every node must execute every committed
@@ -30,6 +30,11 @@ struct budget {
 };
 
 struct budget budget_of(uint64_t memory_bytes);
+
+/* @budget with flushes that fit into @free_bytes of disk space, in pages of @page_bytes. */
+struct budget budget_on_disk(struct budget budget, uint64_t free_bytes, uint64_t page_bytes);
+/* The largest log size per checkpoint that fits into @free_bytes of disk space. */
+uint64_t budget_checkpoint_on_disk(uint64_t free_bytes);
 
 /* How much of @address_bytes of address space to keep free when mapping the state file. */
 uint64_t budget_unmapped_bytes(uint64_t address_bytes);

@@ -24,8 +24,9 @@
 /* Segments are filled with zeros before they are used, and a start waits for the first two. The
  * largest entry fits into one. */
 #define SEGMENT_BYTES (8u << 20)
-/* For the one in use, the two that libraft keeps ready, and a few more. */
-#define LEAST_FREE_BYTES (64u << 20)
+/* For the two that a start waits for. A node that has filled its disk gets that much back from the
+ * unused segments of its last run. */
+#define LEAST_FREE_BYTES (2 * SEGMENT_BYTES)
 #define CONNECT_RETRY_MS 50u
 /* A full disk: how soon to try again to allocate a segment. */
 #define DISK_RETRY_MS 100u

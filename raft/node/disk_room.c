@@ -23,9 +23,11 @@ bool disk_room_update(struct disk_room *room, const struct disk_usage *usage)
 {
     uint64_t least_bytes = room->floor_bytes / 16;
     uint64_t margin_bytes = room->has_room ? 0 : least_bytes; /* Prevents flapping. */
+    uint64_t unused_bytes = usage->file_bytes - usage->used_bytes;
 
     track_peak(room, usage);
     room->has_room = room->peak_bytes - usage->used_bytes >= least_bytes + margin_bytes &&
-                     usage->free_bytes >= room->floor_bytes / 2 + margin_bytes;
+                     usage->free_bytes >= room->floor_bytes / 4 + margin_bytes &&
+                     usage->free_bytes + unused_bytes >= room->floor_bytes / 8 * 5 + margin_bytes;
     return room->has_room;
 }

@@ -26,7 +26,8 @@ struct disk_room {
 };
 
 /* Record a new measurement. Returns true if writes can be accepted even below --free-disk-floor:
- * the state file has room for them, and half of the floor is free for the log and the journal. */
+ * the state file has room for them, and a quarter of the floor is free for the log and the journal.
+ * The disk and the file together have five eighths of it, for the flush of a large transaction. */
 bool disk_room_update(struct disk_room *room, const struct disk_usage *usage);
 
 #endif

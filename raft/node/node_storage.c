@@ -4,6 +4,8 @@
 #include "storage/archive/archiver/archive.h"
 #include "storage/archive/mirror/mirror.h"
 #include "storage/kv/compact.h"
+#include "storage/kv/flush/disk_space.h"
+#include "storage/kv/flush/last_flush.h"
 #include "storage/kv/scrub/scrub.h"
 #include "storage/kv/volume.h"
 #include "storage/machine/rates.h"
@@ -56,6 +58,18 @@ uint64_t node_storage_count_for_floor(void *data, uint64_t free_bytes)
     return free_bytes >= reserve_bytes(storage) ? 0 : at_most(temporary_bytes(storage), floor / 2);
 }
 
+/* A flush that finds no space stops the node, whereas a snapshot or an export can be made again.
+ * Their files take space, and while one is being written, the state file reuses no pages. */
+static void make_room_for_flush(void *data, uint64_t left_bytes)
+{
+    const struct node_storage *storage = data;
+
+    if (left_bytes < storage->options.settings->free_disk_floor_bytes / 8) {
+        image_spools_discard(storage->spools);
+        image_spools_discard(storage->exports);
+    }
+}
+
 static enum status open_journal(struct node_storage *storage, struct error *error)
 {
     const struct journal_options options = {
@@ -96,10 +110,13 @@ static enum status open_store(struct node_storage *storage, const struct store_o
     enum status status = store_open(options, &storage->store, error);
     bool was_scrubbed;
 
-    /* Skip the startup scrub if a snapshot failed in the previous process, because the scrub would
-     * read the same bad page. */
-    return status == STATUS_OK && storage->options.settings->scrub_interval_s > 0 &&
-                   storage->options.settings->snapshot_fault == SNAPSHOT_FAULT_NONE
+    /* Skip both checks if a snapshot failed in the previous process, because they could read the
+     * same bad page. */
+    if (status != STATUS_OK || storage->options.settings->snapshot_fault != SNAPSHOT_FAULT_NONE) {
+        return status;
+    }
+    status = last_flush_check(storage->store, error);
+    return status == STATUS_OK && storage->options.settings->scrub_interval_s > 0
                ? scrub_if_small(storage->store, &was_scrubbed, error)
                : status;
 }
@@ -113,6 +130,7 @@ enum status node_storage_open(struct node_storage *storage,
         .data = options->data,
     };
     struct applier_options applier_options = {
+        .make_room = {make_room_for_flush, storage},
         .data = options->data,
         .on_result = options->on_result,
         .on_done = options->on_done,
@@ -133,6 +151,10 @@ enum status node_storage_open(struct node_storage *storage,
     }
     volume_warn(store_options.directory);
     status = machine_position(storage->store, &storage->position, error);
+    if (status == STATUS_OK &&
+        disk_space_free_bytes(storage->store) < options->settings->free_disk_floor_bytes) {
+        status = disk_space_trim(storage->store, error);
+    }
     if (status != STATUS_OK) {
         return status;
     }

@@ -125,6 +125,9 @@ void store_close_bare(struct store *store);
 /* What holds between any two commits, freezes and flushes. With the mutex. */
 void store_check_invariants(const struct store *store);
 
+/* The size of the file up to the last committed page. */
+uint64_t store_file_bytes(const struct store *store);
+
 /* The file may have outgrown memory. */
 void store_adjust_read_ahead(struct store *store);
 

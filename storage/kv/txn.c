@@ -50,7 +50,7 @@ static void leave_layers(struct txn *txn)
     }
 }
 
-/* Each flush is one LMDB transaction, and nothing else is. */
+/* Only the flush of the frozen memtable can have committed after flushed_txnid. */
 static bool is_later_than_layers(const struct txn *txn)
 {
     size_t latest = txn->layers.flushed_txnid + (txn->layers.frozen != NULL ? 1 : 0);

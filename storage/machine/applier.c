@@ -11,7 +11,7 @@
  * When nothing is to be flushed, the flush thread scrubs now and then (scrub.h).
  *
  * If execution is faster than flushing, it slows down (throttle.h), and waits when the room for
- * what is unflushed is full beside the flush that runs.
+ * what is unflushed is full beside the flush that runs. That room shrinks with the free disk space.
  *
  * What can go wrong: any failure of the machine or a flush is told by on_failure() once, and
  * nothing is executed, flushed or given back from then on; the process is about to end. If it
@@ -31,6 +31,8 @@
 #include "base/os/log.h"
 #include "base/os/thread.h"
 #include "base/os/watchdog.h"
+#include "storage/kv/flush/disk_space.h"
+#include "storage/kv/flush/last_flush.h"
 #include "storage/kv/flush/paced_writes.h"
 #include "storage/kv/flush/throttle.h"
 #include "storage/kv/scrub/scrub.h"
@@ -38,6 +40,9 @@
 #include "storage/machine/warm_appends.h"
 
 #define MS_NS 1000000u
+#define MEASURE_DISK_NS (100 * MS_NS)
+/* A flush of more than this part of the free disk space is worth an additional commit. */
+#define LARGE_FLUSH_PARTS 8u
 
 struct applier {
     struct applier_options options;
@@ -57,6 +62,7 @@ struct applier {
     bool is_flushing; /* From the freeze to the end of the flush. */
     bool has_flushed; /* A flush ended, and the apply thread has not seen it. */
     bool flusher_closing;
+    uint64_t frozen_disk_bytes; /* The most that the flush can add to the file: an estimate. */
 
     /* Written by the apply thread (and queued_* by pushers, flush* by the flusher), read by anyone.
      */
@@ -85,6 +91,8 @@ struct applier {
 
     /* The apply thread's own. */
     struct applied *current;
+    struct budget room;   /* options.budget, reduced to the free disk space. */
+    uint64_t room_due_ns; /* When that is measured again. */
     struct maintenance_meter meter;
     struct queue asked;    /* Work that wants durability: for the next flush. */
     uint64_t asked_ns;     /* When the first of it came. */
@@ -208,11 +216,26 @@ static void give_back(struct applier *applier, struct queue *queue)
     }
 }
 
+static void fit_room_to_disk(struct applier *applier)
+{
+    const uint64_t now_ns = clock_ns();
+    struct store_unflushed unflushed;
+
+    if (now_ns < applier->room_due_ns) {
+        return;
+    }
+    applier->room_due_ns = now_ns + MEASURE_DISK_NS;
+    store_unflushed(applier->options.store, &unflushed);
+    applier->room = budget_on_disk(applier->options.budget,
+                                   disk_space_free_bytes(applier->options.store),
+                                   unflushed.page_bytes);
+}
+
 /* How much of the room for what is unflushed is used; 1 and more: all of it. */
 static double used_room(const struct applier *applier, const struct store_unflushed *unflushed)
 {
-    double bytes = (double)unflushed->bytes / (double)applier->options.budget.flush_bytes;
-    double pages = (double)unflushed->pages / (double)applier->options.budget.flush_pages;
+    double bytes = (double)unflushed->bytes / (double)applier->room.flush_bytes;
+    double pages = (double)unflushed->pages / (double)applier->room.flush_pages;
 
     return bytes > pages ? bytes : pages;
 }
@@ -220,7 +243,7 @@ static double used_room(const struct applier *applier, const struct store_unflus
 /* The pages are sampled only when their estimate would slow execution down or start a flush. */
 static void measure_unflushed(struct applier *applier, struct store_unflushed *unflushed)
 {
-    double least_pages = THROTTLE_FROM * (double)applier->options.budget.flush_pages;
+    double least_pages = THROTTLE_FROM * (double)applier->room.flush_pages;
     struct error error;
 
     if (store_sample_pages(applier->options.store, (size_t)least_pages, &error) != STATUS_OK) {
@@ -264,9 +287,11 @@ static unsigned flush_haste_percent(const struct applier *applier)
 /* Freeze what is unflushed and have it flushed. Nothing is being flushed. */
 static void start_flush(struct applier *applier)
 {
+    struct store_unflushed unflushed;
     struct error error;
     bool frozen;
 
+    store_unflushed(applier->options.store, &unflushed);
     if (machine_freeze(applier->machine, &frozen, &error) != STATUS_OK) {
         fail(applier, &error);
         return;
@@ -284,6 +309,7 @@ static void start_flush(struct applier *applier)
     queue_append(&applier->promised, &applier->asked);
     lock(applier);
     applier->is_flushing = true;
+    applier->frozen_disk_bytes = unflushed.bytes + unflushed.pages * unflushed.page_bytes;
     CHECK(pthread_cond_signal(&applier->wake_flusher) == 0);
     unlock(applier);
 }
@@ -298,6 +324,7 @@ static void finish_flush(struct applier *applier)
     applier->has_flushed = false;
     unlock(applier);
     if (has_flushed) {
+        applier->room_due_ns = 0;
         give_back(applier, &applier->promised);
     }
 }
@@ -335,11 +362,12 @@ static void slow_down(struct applier *applier, double added)
 }
 
 /* A flush holds its records twice, in the memtable and in LMDB's dirty pages. Where memory is
- * short, the next large transaction must not add a third copy. */
+ * short, the next large transaction must not add a third copy. Where disk space is short, it must
+ * not be executed before the space that this flush leaves is known. */
 static bool is_flush_too_large(const struct applier *applier,
                                const struct store_unflushed *unflushed)
 {
-    const struct budget *budget = &applier->options.budget;
+    const struct budget *budget = &applier->room;
 
     return budget->waits_for_large_flush && unflushed->bytes > budget->flush_bytes;
 }
@@ -356,6 +384,7 @@ static void keep_flushing(struct applier *applier)
         finish_flush(applier);
         return;
     }
+    fit_room_to_disk(applier);
     measure_unflushed(applier, &unflushed);
     applier->flush_due_ns = plan_flush_ns(applier, unflushed.pages);
     used = used_room(applier, &unflushed);
@@ -386,6 +415,21 @@ static void keep_flushing(struct applier *applier)
     }
 }
 
+static enum status prepare_disk(const struct applier *applier, struct error *error)
+{
+    const struct applier_options *options = &applier->options;
+    const uint64_t free_bytes = disk_space_free_bytes(options->store);
+    const uint64_t needed_bytes = applier->frozen_disk_bytes;
+
+    if (options->make_room.call != NULL) {
+        options->make_room.call(options->make_room.data,
+                                free_bytes > needed_bytes ? free_bytes - needed_bytes : 0);
+    }
+    return needed_bytes > free_bytes / LARGE_FLUSH_PARTS
+               ? disk_space_reuse_freed_pages(options->store, error)
+               : STATUS_OK;
+}
+
 static void flush(struct applier *applier)
 {
     struct error error;
@@ -396,8 +440,12 @@ static void flush(struct applier *applier)
         /* Before the state: what a crash takes from the journal is then executed again. */
         journal_sync(applier->options.journal);
     }
+    status = prepare_disk(applier, &error);
     paced_writes_begin(&applier->flush_haste_percent);
-    status = store_flush(applier->options.store, &error);
+    if (status == STATUS_OK) {
+        /* A smaller file needs no list of its writes, because a start scrubs all of it. */
+        status = last_flush_write(applier->options.store, SCRUB_SMALL_BYTES, &error);
+    }
     paced_writes_end();
     if (status != STATUS_OK) {
         applier->scrub.due_ns = UINT64_MAX; /* Its sum includes records that were not written. */

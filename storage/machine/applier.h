@@ -56,6 +56,12 @@ struct applier_options {
     struct journal *journal;   /* Of what is executed, the caller's; NULL: none. */
     struct rates *rates;       /* Likewise: counts what is executed. */
     struct budget budget;      /* Sizes the memtable; all zeros: the limits of limits.h. */
+    /* Flush thread, before each flush, which may leave only @left_bytes of disk space. May be NULL.
+     */
+    struct {
+        void (*call)(void *data, uint64_t left_bytes);
+        void *data;
+    } make_room;
     void *data;
     /* Apply thread: the result of one command, borrowed during the call. */
     void (*on_result)(void *data, struct applied *work, uint32_t bundle, uint32_t command,

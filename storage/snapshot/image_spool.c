@@ -13,8 +13,10 @@
  * is given back, the thread removes its file. */
 #include "storage/snapshot/image_spool_private.h"
 
+#include <errno.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/core/check.h"
 #include "base/os/clock.h"
@@ -23,6 +25,8 @@
 #include "base/os/log.h"
 #include "base/core/memory.h"
 #include "base/os/thread.h"
+
+#define DISCARD_WAIT_NS 5000000000u
 
 void image_spools_lock(struct image_spools *spools)
 {
@@ -38,6 +42,7 @@ static void release_spools(struct image_spools *spools)
 {
     CHECK(pthread_mutex_destroy(&spools->mutex) == 0);
     CHECK(pthread_cond_destroy(&spools->wake) == 0);
+    CHECK(pthread_cond_destroy(&spools->made) == 0);
     free(spools->directory);
     free(spools);
 }
@@ -169,6 +174,35 @@ static enum status make_room(struct image_spools *spools, struct error *error)
     return STATUS_OK;
 }
 
+/* Without the lock. */
+void image_spools_discard(struct image_spools *spools)
+{
+    const uint64_t until_ns = clock_ns() + DISCARD_WAIT_NS;
+    struct link *link;
+
+    image_spools_lock(spools);
+    atomic_store(&spools->is_discarded, spools->is_making);
+    CHECK(pthread_cond_signal(&spools->wake) == 0);
+    while (atomic_load(&spools->is_discarded) &&
+           clock_condition_wait(&spools->made, &spools->mutex, until_ns)) {
+    }
+    while ((link = queue_first(&spools->list)) != NULL) {
+        struct image_spool *spool = spool_of(link);
+
+        log_warn("image", "removed the %s, because the state needs its disk space",
+                 image_spools_noun(spools));
+        atomic_store(&spool->is_too_old, true);
+        /* Removing the file would free nothing while a reader has it open. */
+        if (truncate(spool->path, 0) != 0) {
+            log_warn("image", "could not empty \"{file.path}%s\": %s", spool->path,
+                     strerror(errno));
+        }
+        unlist(spool);
+    }
+    CHECK(pthread_cond_signal(&spools->wake) == 0);
+    image_spools_unlock(spools);
+}
+
 void image_spools_wait_until(struct image_spools *spools, uint64_t ms)
 {
     (void)clock_condition_wait(&spools->wake, &spools->mutex,
@@ -276,9 +310,13 @@ static void serve(struct image_spools *spools)
         spool = image_spool_new(spools, request_of(queue_first(&spools->requests)));
         memcpy(source, spool->source, sizeof source);
         whom = source;
+        spools->is_making = true;
         image_spools_unlock(spools);
         status = image_spool_make(spools, spool, &error);
         image_spools_lock(spools);
+        spools->is_making = false;
+        atomic_store(&spools->is_discarded, false);
+        CHECK(pthread_cond_broadcast(&spools->made) == 0);
     }
     if (status == STATUS_OK && spool != NULL) {
         publish(spools, spool);
@@ -324,6 +362,7 @@ static void *run(void *data)
 static void init_locks(struct image_spools *spools)
 {
     clock_condition_init(&spools->wake);
+    clock_condition_init(&spools->made);
     CHECK(pthread_mutex_init(&spools->mutex, NULL) == 0);
 }
 
@@ -533,14 +572,15 @@ uint64_t image_spool_pieces(const struct image_spool *spool)
     return image_file_pieces(spool->file);
 }
 
-static enum status check_age(struct image_spool *spool, struct error *error)
+/* After a read that has ended with @status. A discarded file is empty, which is no damage. */
+static enum status check_age(struct image_spool *spool, enum status status, struct error *error)
 {
     /* The sweep may be held up by a long export. */
     if (atomic_load(&spool->is_too_old) || clock_ms() > expiry_ms(spool)) {
         return error_set(error, STATUS_CLOSED, "the %s has expired",
                          image_spools_noun(spool->spools));
     }
-    return STATUS_OK;
+    return status;
 }
 
 enum status image_spool_send(struct image_spool *spool, const struct image_receiver *receiver,
@@ -559,11 +599,9 @@ enum status image_spool_send(struct image_spool *spool, const struct image_recei
 
         size = size < range.end - range.first ? size : range.end - range.first;
         buffer_clear(&bytes);
-        status = check_age(spool, error);
-        if (status == STATUS_OK) {
-            status = files_read_gently(spool->download_fd, range.first, size, spool->path, &bytes,
-                                       error);
-        }
+        status =
+            files_read_gently(spool->download_fd, range.first, size, spool->path, &bytes, error);
+        status = check_age(spool, status, error);
         if (status == STATUS_OK && bytes.size < size) {
             status = error_set(error, STATUS_IO, "\"%s\" was truncated", spool->path);
         }
@@ -580,13 +618,13 @@ enum status image_spool_send(struct image_spool *spool, const struct image_recei
 enum status image_spool_piece(struct image_spool *spool, uint64_t number, struct buffer *bytes,
                               struct error *error)
 {
-    enum status status = check_age(spool, error);
-    size_t before = bytes->size;
+    const size_t before = bytes->size;
+    enum status status = image_file_piece(spool->file, number, bytes, error);
 
+    status = check_age(spool, status, error);
     if (status != STATUS_OK) {
-        return status;
+        bytes->size = before;
     }
-    status = image_file_piece(spool->file, number, bytes, error);
     atomic_fetch_add(&spool->read_bytes, bytes->size - before);
     return status;
 }

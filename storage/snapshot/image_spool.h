@@ -47,6 +47,11 @@ void image_spools_close(struct image_spools *spools); /* Accepts NULL. */
  * error that their requests get. */
 void image_spools_refuse(struct image_spools *spools, uint64_t ms, const struct error *why);
 
+/* Give back their disk space now: fail the file that is being written, with STATUS_DISK_FULL, and
+ * let the others expire, even those in use. Waits until the state is no longer being read, for a
+ * few seconds at most. */
+void image_spools_discard(struct image_spools *spools);
+
 /* With NUL. */
 #define IMAGE_SOURCE_BYTES 640
 

@@ -38,26 +38,6 @@ static bool is_urgent(const struct image_spools *spools)
     return spools->options.is_urgent != NULL && spools->options.is_urgent(spools->options.data);
 }
 
-/* Wait until the rate allows more; not when the node is shutting down. */
-static void keep_pace(struct image_making *making, uint64_t bytes)
-{
-    struct image_spools *spools = making->spools;
-
-    if (is_urgent(spools)) {
-        return;
-    }
-    pace_spend(&making->pace, bytes);
-    image_spools_lock(spools);
-    while (!atomic_load(&spools->is_closing) && !pace_allows(&making->pace, clock_ms()) &&
-           !is_urgent(spools)) {
-        uint64_t wait_ms = pace_wait_ms(&making->pace);
-
-        image_spools_wait_until(spools,
-                                clock_ms() + (wait_ms < MAX_WAIT_MS ? wait_ms : MAX_WAIT_MS));
-    }
-    image_spools_unlock(spools);
-}
-
 uint64_t image_spools_progress(const struct image_spools *spools)
 {
     return atomic_load(&spools->progress);
@@ -66,18 +46,43 @@ uint64_t image_spools_progress(const struct image_spools *spools)
 static enum status check_making(const struct image_making *making, struct error *error)
 {
     struct image_spools *spools = making->spools;
+    const char *what = spools->options.has_exports ? "an export" : "a snapshot";
 
     if (atomic_load(&spools->is_closing)) {
         return error_set(error, STATUS_CANCELED, "the node is shutting down");
     }
+    if (atomic_load(&spools->is_discarded)) {
+        return error_set(error, STATUS_DISK_FULL,
+                         "not enough free space for %s in \"%s\": writes to the state need it",
+                         what, spools->directory);
+    }
     if (image_spools_free_bytes(spools) <= making->reserve_bytes) {
         return error_set(error, STATUS_DISK_FULL,
                          "not enough free space for %s in \"%s\": %llu MiB must stay free",
-                         spools->options.has_exports ? "an export" : "a snapshot",
-                         spools->directory,
-                         (unsigned long long)(making->reserve_bytes >> 20));
+                         what, spools->directory, (unsigned long long)(making->reserve_bytes >> 20));
     }
     return STATUS_OK;
+}
+
+/* Wait until the rate allows more. The state file can grow meanwhile, so keep checking the disk. */
+static enum status keep_pace(struct image_making *making, uint64_t bytes, struct error *error)
+{
+    struct image_spools *spools = making->spools;
+    enum status status;
+
+    if (!is_urgent(spools)) {
+        pace_spend(&making->pace, bytes);
+    }
+    while ((status = check_making(making, error)) == STATUS_OK &&
+           !pace_allows(&making->pace, clock_ms()) && !is_urgent(spools)) {
+        const uint64_t wait_ms = pace_wait_ms(&making->pace);
+
+        image_spools_lock(spools);
+        image_spools_wait_until(spools,
+                                clock_ms() + (wait_ms < MAX_WAIT_MS ? wait_ms : MAX_WAIT_MS));
+        image_spools_unlock(spools);
+    }
+    return status;
 }
 
 /* A later request needs the state of its own time. So a file that nobody waits for is useless after
@@ -115,8 +120,7 @@ enum status image_making_advance(struct image_making *making, uint64_t bytes, st
     enum status status;
 
     atomic_fetch_add(&making->spools->progress, bytes);
-    keep_pace(making, bytes);
-    status = check_making(making, error);
+    status = keep_pace(making, bytes, error);
     if (status != STATUS_OK || clock_ms() < making->next_check_ms) {
         return status;
     }

@@ -61,6 +61,9 @@ struct image_spools {
     unsigned n_removals; /* The array is a ring. */
     uint64_t refused_until_ms; /* image_spools_refuse() */
     struct error refusal;
+    pthread_cond_t made;      /* is_making has become false. */
+    bool is_making;           /* The thread is in image_spool_make(). */
+    atomic_bool is_discarded; /* That file is to be given up; see image_spools_discard(). */
     atomic_bool is_closing;
     bool is_closed; /* The thread has ended. The release of the last image frees this struct. */
     atomic_uint_least64_t progress;

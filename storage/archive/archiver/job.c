@@ -81,8 +81,13 @@ static enum status on_work(void *data, uint64_t bytes, struct error *error)
     foreground_yield();
     pace_spend(&job->pace, bytes);
     while (!is_canceled(job) && !pace_allows(&job->pace, clock_ms())) {
-        uint64_t ms = pace_wait_ms(&job->pace);
+        const uint64_t ms = pace_wait_ms(&job->pace);
+        /* The node's state can grow much faster than a slow job. */
+        const enum status status = check_space(job, error);
 
+        if (status != STATUS_OK) {
+            return status;
+        }
         clock_sleep_ms(ms < LONGEST_SLEEP_MS ? (unsigned)ms : LONGEST_SLEEP_MS);
     }
     if (is_canceled(job)) {

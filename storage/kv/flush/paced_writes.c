@@ -39,6 +39,27 @@ static _Thread_local struct {
     size_t n_requests; /* In the current slice so far. */
 } pacing;
 
+static _Thread_local struct {
+    paced_writes_observer *call;
+    void *data;
+} observer;
+
+void paced_writes_observe(paced_writes_observer *observe, void *data)
+{
+    observer.call = observe;
+    observer.data = data;
+}
+
+static void observe_pieces(int fd, const struct iovec *pieces, int n)
+{
+    off_t offset = observer.call != NULL ? lseek(fd, 0, SEEK_CUR) : -1;
+
+    for (int i = 0; i < n && offset >= 0; offset += (off_t)pieces[i++].iov_len) {
+        observer.call(observer.data, fd, (uint64_t)offset,
+                      slice_of(pieces[i].iov_base, pieces[i].iov_len));
+    }
+}
+
 void paced_writes_begin(const atomic_uint *haste_percent)
 {
     pacing.is_on = true;
@@ -124,6 +145,9 @@ static ssize_t pwrite_in_parts(ssize_t (*write_part)(int, const void *, size_t, 
     size_t part;
     ssize_t written;
 
+    if (observer.call != NULL) {
+        observer.call(observer.data, fd, (uint64_t)offset, slice_of(bytes, size));
+    }
     do {
         part = part_bytes(size - done);
         written = pace(fd, write_part(fd, bytes + done, part, offset + (int64_t)done));
@@ -201,5 +225,6 @@ __attribute__((weak)) ssize_t writev(int fd, const struct iovec *pieces, int n)
     static interposed_fn *_Atomic found;
     writev_fn *original = (writev_fn *)interposed_original(&found, "writev");
 
+    observe_pieces(fd, pieces, n);
     return pacing.is_on ? writev_in_parts(original, fd, pieces, n) : original(fd, pieces, n);
 }

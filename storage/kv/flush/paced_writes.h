@@ -12,6 +12,8 @@
 
 #include <stdatomic.h>
 
+#include "base/core/slice.h"
+
 #define PACED_WRITES_URGENT 100u
 /* Requests per slice: as many as a log write may find ahead of it in the disk's queue. */
 #define PACED_WRITES_SLICE_REQUESTS 4u
@@ -27,5 +29,10 @@ void paced_writes_begin(const atomic_uint *haste_percent);
 /* The same with small slices and no pauses, for a job that limits its own rate. */
 void paced_writes_begin_job(void);
 void paced_writes_end(void);
+
+/* Show each write of the calling thread to @observe before it is made, whether it is paced or not.
+ * NULL ends that. */
+typedef void paced_writes_observer(void *data, int fd, uint64_t offset, struct slice bytes);
+void paced_writes_observe(paced_writes_observer *observe, void *data);
 
 #endif

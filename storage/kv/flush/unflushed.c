@@ -29,6 +29,7 @@ void store_unflushed(struct store *store, struct store_unflushed *unflushed)
     unflushed->bytes = memtable_bytes(store->layers.active);
     unflushed->records = memtable_keys(store->layers.active);
     unflushed->pages = most_pages(store->layers.active);
+    unflushed->page_bytes = store->page_bytes;
     unflushed->is_empty = !store->has_unflushed;
     unflushed->is_flushing = store->layers.frozen != NULL;
     CHECK(pthread_mutex_unlock(&store->mutex) == 0);

@@ -4,6 +4,7 @@ Each function damages bytes that are in use, because most of a file's bytes are 
 description, or None if the file offers nothing to damage in that way.
 """
 
+import os
 import re
 import shutil
 import struct
@@ -40,6 +41,13 @@ def _commit(path, meta):
 
 def last_commit(path):
     return max(_commit(path, meta) for meta in (0, PAGE))
+
+
+def add_unused_pages(path, size):
+    """Make a state file this large, without the time that its data would take."""
+    meta = max((0, PAGE), key=lambda at: _commit(path, at))
+    _write(path, meta + 136, struct.pack("<Q", size // PAGE - 1))
+    os.truncate(path, size)
 
 
 def used_pages(path):
@@ -98,6 +106,13 @@ def lose_write(path, old, random):
     page = random.choice(changed)
     _write(path, page, earlier(page))
     return f"the page at {page}"
+
+
+def lose_write_of(path, text, earlier_text):
+    """The page in use that has `text` becomes the free page that still has `earlier_text`."""
+    [page] = [page for page in used_pages(path) if text in _read(path, page)]
+    earlier = path.read_bytes().index(earlier_text) // PAGE * PAGE
+    _write(path, page + 8, _read(path, earlier)[8:])  # A page begins with its number.
 
 
 def misplace_write(path, old, random):

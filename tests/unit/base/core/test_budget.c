@@ -72,6 +72,24 @@ static void the_limits_grow_with_the_memory_and_by_less(void **state)
     }
 }
 
+static void flushes_and_the_log_shrink_with_the_free_disk_space(void **state)
+{
+    const struct budget full = budget_of(BUDGET_AMPLE_BYTES);
+    const struct budget roomy = budget_on_disk(full, 1536 * MIB, 4096);
+
+    (void)state;
+    assert_int_equal(sum_of(roomy), sum_of(full));
+    assert_int_equal(roomy.flush_pages, full.flush_pages);
+    assert_false(roomy.waits_for_large_flush);
+    assert_true(budget_on_disk(full, 1535 * MIB, 4096).waits_for_large_flush);
+    assert_int_equal(budget_on_disk(full, UINT64_MAX, 4096).flush_bytes, full.flush_bytes);
+    assert_int_equal(budget_on_disk(full, 256 * MIB, 4096).flush_bytes, 64 * MIB);
+    assert_int_equal(budget_on_disk(full, 256 * MIB, 65536).flush_pages, 1024);
+    assert_int_equal(budget_on_disk(full, 0, 4096).flush_bytes, 16 * MIB);
+    assert_int_equal(budget_checkpoint_on_disk(1024 * MIB), full.checkpoint_bytes);
+    assert_int_equal(budget_checkpoint_on_disk(0), 8 * MIB);
+}
+
 static void few_addresses_go_mostly_to_memory_and_many_to_the_map(void **state)
 {
     (void)state;
@@ -88,6 +106,7 @@ int main(void)
         cmocka_unit_test(beyond_2_gib_only_flushes_and_checkpoints_grow),
         cmocka_unit_test(without_memory_each_limit_still_holds_the_largest_request),
         cmocka_unit_test(the_limits_grow_with_the_memory_and_by_less),
+        cmocka_unit_test(flushes_and_the_log_shrink_with_the_free_disk_space),
         cmocka_unit_test(few_addresses_go_mostly_to_memory_and_many_to_the_map),
     };
 

@@ -240,14 +240,14 @@ static void a_disk_on_which_the_log_could_never_be_cut_is_refused(void **state)
 static void a_disk_without_room_for_the_log_is_refused(void **state)
 {
     const struct statvfs small = {
-        .f_blocks = 100, .f_bfree = 50, .f_bavail = 40, .f_bsize = MIB, .f_frsize = MIB};
+        .f_blocks = 100, .f_bfree = 50, .f_bavail = 15, .f_bsize = MIB, .f_frsize = MIB};
     struct disk_fixture *f = *state;
 
     told_size = &small;
 
     assert_int_equal(disk_fixture_try(f, 0), STATUS_DISK_FULL);
-    assert_non_null(strstr(f->error.text, "40 MiB"));
-    assert_non_null(strstr(f->error.text, "64 MiB"));
+    assert_non_null(strstr(f->error.text, "15 MiB"));
+    assert_non_null(strstr(f->error.text, "16 MiB"));
 }
 
 static void a_disk_that_does_not_tell_its_size_is_not_full(void **state)

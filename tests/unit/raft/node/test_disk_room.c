@@ -35,15 +35,26 @@ static void deleted_data_makes_room_until_it_is_replaced(void **state)
     assert_false(has_room(&room, 240, 1100, 985));
 }
 
-static void the_log_keeps_half_of_the_floor(void **state)
+static void the_log_keeps_a_quarter_of_the_floor(void **state)
 {
     struct disk_room room = filled();
 
     (void)state;
-    assert_false(has_room(&room, 143, 1100, 1));
-    assert_true(has_room(&room, 144, 1100, 1));
-    assert_true(has_room(&room, 128, 1100, 1));
-    assert_false(has_room(&room, 127, 1100, 1));
+    assert_false(has_room(&room, 79, 1100, 1));
+    assert_true(has_room(&room, 80, 1100, 1));
+    assert_true(has_room(&room, 64, 1100, 1));
+    assert_false(has_room(&room, 63, 1100, 1));
+}
+
+static void a_large_transaction_must_fit_into_the_file_and_the_disk(void **state)
+{
+    struct disk_room room = {.floor_bytes = FLOOR};
+
+    (void)state;
+    assert_false(has_room(&room, 135, 1040, 1000));
+    assert_true(has_room(&room, 136, 1040, 1000));
+    assert_true(has_room(&room, 120, 1040, 1000));
+    assert_false(has_room(&room, 119, 1040, 1000));
 }
 
 static void space_that_new_values_do_not_reuse_stops_counting(void **state)
@@ -69,7 +80,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(deleted_data_makes_room_until_it_is_replaced),
-        cmocka_unit_test(the_log_keeps_half_of_the_floor),
+        cmocka_unit_test(the_log_keeps_a_quarter_of_the_floor),
+        cmocka_unit_test(a_large_transaction_must_fit_into_the_file_and_the_disk),
         cmocka_unit_test(space_that_new_values_do_not_reuse_stops_counting),
         cmocka_unit_test(data_deleted_before_a_restart_counts),
     };

@@ -532,6 +532,43 @@ static void an_image_is_made_no_faster_than_allowed(void **state)
     assert_int_equal(wanted.request.status, STATUS_CLOSED);
 }
 
+static void discarding_ends_the_image_that_is_being_made(void **state)
+{
+    struct fixture *f = *state;
+    struct wanted wanted;
+
+    set_a_low_rate(f);
+    open_spools(f);
+    assert_false(ask(f, &wanted));
+    await_files(f, 1);
+    image_spools_discard(f->spools);
+    await(f, &wanted);
+    assert_int_equal(wanted.request.status, STATUS_DISK_FULL);
+    assert_non_null(strstr(wanted.request.error.text, "writes to the state need it"));
+    assert_int_equal(count_files(f), 0);
+}
+
+static void discarding_frees_the_space_of_an_image_in_use(void **state)
+{
+    struct fixture *f = *state;
+    struct buffer bytes = BUFFER_EMPTY;
+    struct image_spool *spool;
+
+    open_spools(f);
+    spool = get(f);
+    image_spools_discard(f->spools);
+    assert_int_equal(image_spools_disk_bytes(f->spools), 0);
+    assert_int_equal(download(spool, &bytes), STATUS_CLOSED);
+    assert_int_equal(image_spool_piece(spool, 0, &bytes, NULL), STATUS_CLOSED);
+    assert_int_equal(bytes.size, 0);
+    image_spool_release(spool);
+    await_files(f, 0);
+    spool = get(f);
+    assert_int_equal(download(spool, &bytes), STATUS_OK);
+    image_spool_release(spool);
+    buffer_close(&bytes);
+}
+
 static bool is_urgent(void *data)
 {
     return atomic_load((atomic_bool *)data);
@@ -602,6 +639,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(closing_answers_who_waits, setup, teardown),
         cmocka_unit_test_setup_teardown(an_image_can_be_released_after_closing, setup, teardown),
         cmocka_unit_test_setup_teardown(an_image_is_made_no_faster_than_allowed, setup, teardown),
+        cmocka_unit_test_setup_teardown(discarding_ends_the_image_that_is_being_made, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(discarding_frees_the_space_of_an_image_in_use, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(an_image_that_gets_urgent_is_made_at_once, setup, teardown),
         cmocka_unit_test_setup_teardown(what_an_earlier_process_left_is_removed, setup, teardown),
         cmocka_unit_test_setup_teardown(a_directory_that_cannot_be_used_is_told, setup, teardown),
