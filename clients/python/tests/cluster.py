@@ -14,6 +14,7 @@ from urllib.parse import quote
 
 from holdfast_client import AsyncHoldfast, Holdfast
 from launcher import DAEMON, PATIENCE_S, Launcher, take_port
+from launcher import rounds as rounds
 
 __all__ = [
     "DAEMON",
@@ -34,11 +35,6 @@ def bare_environment(**variables):
     """For a process of the tests that must not see the user's variables."""
     kept = {name: os.environ[name] for name in ["PYTHONPYCACHEPREFIX"] if name in os.environ}
     return kept | variables
-
-
-def rounds(few, many):
-    """How many rounds a test makes: few, or many in the full run."""
-    return int(os.environ.get("HOLDFAST_TEST_ROUNDS") or 0) * many or few
 
 
 def until(condition):

@@ -18,6 +18,11 @@ MOST_CLAIMS = 256
 _claims = []
 
 
+def rounds(few, many):
+    """`few` by default, and `many` times $HOLDFAST_TEST_ROUNDS in a full run."""
+    return int(os.environ.get("HOLDFAST_TEST_ROUNDS") or 0) * many or few
+
+
 def take_port():
     """A free port that no other test gets while it is claimed, as tools/free-ports.sh does."""
     while True:

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from large import cgroups
 from launcher import DAEMON, PATIENCE_S
+from launcher import rounds as rounds
 from regions import sites
 
 EXIT_SKIPPED = 77
@@ -139,11 +140,6 @@ class Run:
             for cleanup in reversed(self.cleanups):
                 cleanup()
             self._history.close()
-
-
-def rounds(few, many):
-    """`few` by default, and `many` times $HOLDFAST_TEST_ROUNDS in a full run."""
-    return int(os.environ.get("HOLDFAST_TEST_ROUNDS") or 0) * many or few
 
 
 def argument_parser(description):
