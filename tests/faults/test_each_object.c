@@ -70,7 +70,7 @@ static bool is_protected(void *data)
 }
 
 /* Only the removal of the newest incremental backup cannot be noticed. Unless @is_whole, the
- * objects take the kinds of harm in turn. */
+ * objects take the kinds of harm in turn, once a restore has been refused. */
 static void harm_each(struct archive_fixture *f, bool is_whole)
 {
     struct archive_fixture_object *objects;
@@ -92,7 +92,7 @@ static void harm_each(struct archive_fixture *f, bool is_whole)
             const bool is_hidden = harm == HARM_REMOVAL && strstr(objects[i].name, last) != NULL;
             uint64_t index;
 
-            if (!is_whole && harm != i % (HARM_TRUNCATION + 1)) {
+            if (!is_whole && n_refused > 0 && harm != i % (HARM_TRUNCATION + 1)) {
                 continue;
             }
             archive_harm(f->repository, objects[i].name, (enum harm_kind)harm);
@@ -109,8 +109,7 @@ static void harm_each(struct archive_fixture *f, bool is_whole)
             archive_harm_reset(f->repository, objects, n);
         }
     }
-    /* Most have another route. */
-    assert_in_range(n_refused, is_whole ? 1 : 0, is_whole ? 2 * n : n - 1);
+    assert_in_range(n_refused, 1, is_whole ? 2 * n : n); /* Most have another route. */
     archive_fixture_forget_objects(objects, n);
     catalog_close(&catalog);
 }
