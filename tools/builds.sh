@@ -23,7 +23,7 @@ choose_compilers() {
     linker="LDFLAGS=${LDFLAGS:+$LDFLAGS }$linker"
     optimized=(--enable-werror "CC=$ccache${CC:-cc}" 'CFLAGS=-O2 -g1' "$linker")
     quick=("${optimized[@]}" TEST_CFLAGS=-O0) # Optimizing the tests takes longer than it saves.
-    clang=(--enable-werror "CC=${ccache}clang-22" 'CFLAGS=-O1 -gline-tables-only' "$linker")
+    clang=(--enable-werror "CC=${ccache}clang-22" 'CFLAGS=-O1 -gline-tables-only' TEST_CFLAGS=-O0 "$linker")
 }
 
 # If a build without -Werror printed a warning, remove all objects of the shared build. "tools/dev test --full=PARTS" and
