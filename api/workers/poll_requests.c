@@ -15,6 +15,7 @@
 #include "api/render/render.h"
 #include "api/render/render_tasks.h"
 #include "api/thread/context.h"
+#include "api/thread/node_status.h"
 #include "api/thread/reads.h"
 #include "api/workers/handlers.h"
 #include "api/workers/polls.h"
@@ -43,7 +44,14 @@ static enum status read_poll(struct input *input, struct poll_operation *poll, u
     if (status == STATUS_OK) {
         status = input_object(input, false, worker_fields_poll_outline, &object);
     }
-    return status == STATUS_OK ? worker_fields_poll(input, object, poll, wait_ms) : status;
+    if (status == STATUS_OK) {
+        status = worker_fields_poll(input, object, poll, wait_ms);
+    }
+    /* A result is stored even on a full disk, so a long queue would overfill it. */
+    if (api_node_status(input->request->thread)->storage_full) {
+        poll->take = 0;
+    }
+    return status;
 }
 
 static enum status poll_operation(struct input *input, struct operation *operation)
@@ -258,6 +266,7 @@ static bool wait_again(struct poll *poll, struct view *view)
     waits =
         find_wait(view, poll, &namespace_id) && read_poll(&input, &given, &wait_ms) == STATUS_OK;
     if (waits) {
+        poll->take = given.take;
         polls_wait_again(poll, &given, view, namespace_id);
     }
     input_close(&input);

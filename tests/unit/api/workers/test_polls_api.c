@@ -40,6 +40,22 @@ static void a_poll_completes_a_task_and_brings_the_next(void **state)
     (void)api_expect(f, "GET", NS "/agents/a", "", NULL, 200, "\"queued\":0,\"running\":1,");
 }
 
+static void a_full_disk_takes_results_and_starts_no_task(void **state)
+{
+    static const char poll[] = "{\"epoch\":2,\"complete\":[{\"id\":\"t\",\"epoch\":5}],\"take\":1}";
+    struct api_fixture *f = *state;
+
+    begin(f);
+    f->node->status.storage_full = true;
+    f->thread.status_expires_ms = 0;
+    (void)api_expect(f, "POST", POLL, "", poll, 200, NOTHING);
+    (void)api_expect(f, "GET", NS "/tasks/t", "", NULL, 200, "\"status\":\"succeeded\"");
+    (void)api_expect(f, "POST", POLL, "", "{\"epoch\":2,\"take\":1}", 200, NOTHING);
+    f->node->status.storage_full = false;
+    f->thread.status_expires_ms = 0;
+    (void)api_expect(f, "POST", POLL, "", poll, 200, "{\"tasks\":[{\"id\":\"u\",");
+}
+
 static void a_result_does_not_wait_for_the_next_task(void **state)
 {
     struct api_fixture *f = *state;
@@ -200,6 +216,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_poll_completes_a_task_and_brings_the_next),
+        TEST(a_full_disk_takes_results_and_starts_no_task),
         TEST(a_result_does_not_wait_for_the_next_task),
         TEST(a_poll_with_a_key_does_not_wait_after_it_was_executed),
         TEST(what_is_not_its_own_is_not_completed),
