@@ -1,7 +1,7 @@
 /* A step is found by going through what is wanted in the order that keeps the cluster safest:
  *
- * 1. Voters that are not well are demoted or removed: every other step waits for all voters.
- * 2. Members without a vote come and go.
+ * 1. Voters that are not well are demoted or removed: steps 3 and 4 wait for all voters.
+ * 2. Members without a vote come and go, for which a majority is enough.
  * 3. Members are promoted: those who are wanted as voters, then, as long as there are fewer voters
  *    than the target, those who joined for that.
  * 4. Voters that are well are demoted or removed.
@@ -113,7 +113,8 @@ static bool has_matched(const struct membership_view *view, const struct members
     return member->is_well && member->match_index >= needed;
 }
 
-/* Do the voters allow a change after which @with votes and @without does not (0: nobody)? */
+/* Do the voters allow a change after which @with votes and @without does not (0: nobody)? A
+ * majority is enough if the change is forced, or leaves the voters as they are. */
 static bool is_safe(const struct membership_view *view, uint64_t with, uint64_t without,
                     bool is_forced_step)
 {
@@ -129,7 +130,7 @@ static bool is_safe(const struct membership_view *view, uint64_t with, uint64_t 
         n_voters++;
         n_matched += has_matched(view, member) ? 1 : 0;
     }
-    if (is_forced_step) {
+    if (is_forced_step || (with == 0 && without == 0)) {
         return n_matched > n_voters / 2;
     }
     if (MUTATION(rule10_not_matched)) {
@@ -149,8 +150,7 @@ struct search {
 static bool take(const struct search *search, enum membership_action action, uint64_t id, int role,
                  uint64_t with, uint64_t without)
 {
-    if (!is_safe(search->view, with, without,
-                 is_forced(search->table, id) || membership_is_temporary(search->table, id))) {
+    if (!is_safe(search->view, with, without, is_forced(search->table, id))) {
         return false;
     }
     *search->step = (struct membership_step){.action = action, .id = id, .role = role};

@@ -287,39 +287,35 @@ static bool has_stored(struct cluster *cluster, uint64_t id, uint64_t index)
     return node == NULL || node->is_lost || node->disk.start + node->disk.n_entries > index;
 }
 
-static int role_in(const struct raft_configuration *configuration, uint64_t id)
+static bool is_voter_in(const struct raft_configuration *configuration, uint64_t id)
 {
     for (unsigned i = 0; i < configuration->n; i++) {
-        int role = configuration->servers[i].role;
-
         if (configuration->servers[i].id == id) {
-            return role == RAFT_VOTER     ? NODE_ROLE_VOTER
-                   : role == RAFT_STANDBY ? NODE_ROLE_STANDBY
-                                          : NODE_ROLE_SPARE;
+            return configuration->servers[i].role == RAFT_VOTER;
         }
     }
-    return NODE_ROLE_NONE;
+    return false;
 }
 
-/* Does @next have the same permanent members as the last configuration, in the same roles? */
-static bool changes_only_temporary(const struct node *node, const struct raft_configuration *next)
+/* Does @next have the same voters as the last configuration? */
+static bool keeps_voters(const struct node *node, const struct raft_configuration *next)
 {
     const struct seam_configuration *last = &node->led_configuration;
     unsigned n_last = 0;
     unsigned n_next = 0;
 
     for (unsigned i = 0; i < last->n_members; i++) {
-        if (!churn_is_temporary(node->cluster, last->members[i].id)) {
-            if (role_in(next, last->members[i].id) != last->members[i].role) {
+        if (last->members[i].role == NODE_ROLE_VOTER) {
+            if (!is_voter_in(next, last->members[i].id)) {
                 return false;
             }
             n_last++;
         }
     }
     for (unsigned i = 0; i < next->n; i++) {
-        n_next += churn_is_temporary(node->cluster, next->servers[i].id) ? 0 : 1;
+        n_next += next->servers[i].role == RAFT_VOTER ? 1 : 0;
     }
-    return node->cluster->options.has_temporary && n_next == n_last;
+    return n_next == n_last;
 }
 
 /* A leader changes the voters only when each of the new ones has the last configuration, and
@@ -333,6 +329,7 @@ void checks_configuration(struct node *node, const struct raft_configuration *co
     unsigned n_voters = 0;
     unsigned n_stored = 0;
     bool needs_all;
+    bool is_same;
 
     for (unsigned i = 0; i < configuration->n; i++) {
         const struct raft_server *server = &configuration->servers[i];
@@ -345,8 +342,10 @@ void checks_configuration(struct node *node, const struct raft_configuration *co
         }
     }
     cluster->counts.configurations++;
-    /* A majority is enough for a step that concerns only a temporary member. */
-    needs_all = !churn_is_forced(cluster) && !changes_only_temporary(node, configuration);
+    /* A majority is enough for a step that leaves the voters as they are. */
+    is_same = keeps_voters(node, configuration);
+    cluster->counts.by_majority += is_same && n_stored < n_voters ? 1 : 0;
+    needs_all = !is_same && !churn_is_forced(cluster);
     SIM_EXPECT(cluster->sim, n_stored > n_voters / 2 && (n_stored == n_voters || !needs_all),
                "node %u changes the voters, but %u of %u lack index %" PRIu64, node->number,
                n_voters - n_stored, n_voters, node->led_index);

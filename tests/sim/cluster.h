@@ -208,6 +208,7 @@ struct cluster_counts {
     uint64_t upgrades;       /* Restarts with a program of a higher level. */
     uint64_t unsupported;    /* Commands that the cluster's level did not have. */
     uint64_t configurations; /* That leaders wrote. */
+    uint64_t by_majority;    /* Of those, with the same voters, and without waiting for all. */
     uint64_t given;          /* Tasks, to workers. */
     uint64_t completed;      /* Tasks. */
     uint64_t records;        /* Steps, suspensions and signals. */

@@ -400,7 +400,8 @@ void run_print_counts(const struct cluster_counts *counts)
         "%llu commands acknowledged, %llu refused, %llu uncertain, %llu reads, %llu failed; "
         "%llu leaders, %llu crashes, %llu bundles sent anew, %llu snapshots, %llu transfers, %llu "
         "maintenance steps, %llu logs cut off, %llu states compared, %llu histories checked, "
-        "%llu changes of members, %llu configurations, %llu dead voters replaced, %llu feature "
+        "%llu changes of members, %llu configurations, %llu that did not wait for a voter, "
+        "%llu dead voters replaced, %llu feature "
         "levels raised, %llu upgrades, %llu commands executed at the base level, %llu above it, "
         "%llu refused for their level, %llu tasks given out, %llu completed, %llu steps and "
         "signals, "
@@ -415,6 +416,7 @@ void run_print_counts(const struct cluster_counts *counts)
         (unsigned long long)counts->maintained, (unsigned long long)counts->cuts,
         (unsigned long long)counts->compared, (unsigned long long)counts->histories,
         (unsigned long long)counts->changes, (unsigned long long)counts->configurations,
+        (unsigned long long)counts->by_majority,
         (unsigned long long)counts->replaced, (unsigned long long)counts->raised,
         (unsigned long long)counts->upgrades, (unsigned long long)counts->at_base,
         (unsigned long long)counts->above_base, (unsigned long long)counts->unsupported,

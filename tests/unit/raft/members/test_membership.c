@@ -210,20 +210,51 @@ static void nothing_is_done_while_a_change_is_not_allowed(void **state)
     assert_nothing(f);
 }
 
-static void every_step_waits_for_all_voters(void **state)
+static void a_change_of_the_voters_waits_for_all_voters(void **state)
 {
     struct fixture *f = *state;
 
-    add_row(f, 4, MEMBER_AUTO);
+    add_row(f, 4, MEMBER_VOTER);
+    add_member(f, 4, NODE_ROLE_STANDBY);
     make_ill(&f->view.members[2]);
     assert_nothing(f);
 
     f->view.members[2].is_well = true; /* Back, but it lacks the first entry of the term. */
     assert_nothing(f);
     f->view.members[2].match_index = OWN_INDEX;
-    assert_step(f, MEMBERSHIP_ADD, 4, 0);
+    assert_step(f, MEMBERSHIP_ASSIGN, 4, NODE_ROLE_VOTER);
     f->view.configuration_index = OWN_INDEX + 1;
     assert_nothing(f); /* It lacks the last configuration. */
+}
+
+/* The next step is @action while n3 is ill, but not if n2 lacks the first entry of the term too. */
+static void assert_step_by_majority(struct fixture *f, enum membership_action action, int role)
+{
+    make_ill(&f->view.members[2]);
+    f->view.members[1].match_index = OWN_INDEX - 1;
+    assert_nothing(f);
+    f->view.members[1].match_index = OWN_INDEX;
+    assert_step(f, action, 4, role);
+}
+
+static void a_step_that_keeps_the_voters_needs_a_majority(void **state)
+{
+    struct fixture *f = *state;
+    struct membership_row *row = add_row(f, 4, MEMBER_AUTO);
+    struct membership_member *member;
+
+    f->view.target_voters = 5;
+    assert_step_by_majority(f, MEMBERSHIP_ADD, 0);
+    member = add_member(f, 4, NODE_ROLE_SPARE);
+    assert_step_by_majority(f, MEMBERSHIP_ASSIGN, NODE_ROLE_STANDBY);
+    member->role = NODE_ROLE_STANDBY;
+    assert_nothing(f); /* The promotion waits for n3. */
+
+    row->wanted = MEMBER_SPARE;
+    assert_step_by_majority(f, MEMBERSHIP_ASSIGN, NODE_ROLE_SPARE);
+    f->table.n_rows--;
+    add_removed(f, 4, false);
+    assert_step_by_majority(f, MEMBERSHIP_REMOVE, 0);
 }
 
 static void a_voter_that_is_ill_goes_before_anything_else(void **state)
@@ -387,7 +418,7 @@ static void with_two_dead_voters_no_seat_is_given_away(void **state)
     }
     make_ill(&f->view.members[2]);
     assert_dead(f, 12000, true);
-    make_ill(&f->view.members[6]); /* Every change waits for it. */
+    make_ill(&f->view.members[6]); /* The demotion waits for it. */
     assert_dead(f, 12000, false);
 }
 
@@ -532,9 +563,13 @@ static void what_would_wait_for_a_voter_is_refused_with_its_name(void **state)
 {
     struct fixture *f = *state;
 
+    add_row(f, 4, MEMBER_AUTO);
+    add_member(f, 4, NODE_ROLE_STANDBY);
     make_ill(&f->view.members[2]);
-    judge_add(f, "n4", "h4:7081", "h4:7080");
+    judge(f, MEMBER_CHANGE_ROLE, "n4", MEMBER_VOTER);
     assert_refused(f, MEMBER_REASON_QUORUM, "n3 (no contact for 12 s)");
+    judge(f, MEMBER_CHANGE_ADD, "n5", MEMBER_VOTER);
+    assert_refused(f, MEMBER_REASON_QUORUM, "changes of the voters require all voters");
     judge(f, MEMBER_CHANGE_REMOVE, "n3", 0);
     assert_allowed(f);
     judge(f, MEMBER_CHANGE_REMOVE, "n2", 0);
@@ -544,6 +579,33 @@ static void what_would_wait_for_a_voter_is_refused_with_its_name(void **state)
     f->change.is_forced = true; /* That helps against neither. */
     judge(f, MEMBER_CHANGE_REMOVE, "n2", 0);
     assert_refused(f, MEMBER_REASON_QUORUM, "only 1 of the remaining 2 voters");
+}
+
+static void members_without_a_vote_change_while_a_voter_is_dead(void **state)
+{
+    struct fixture *f = *state;
+
+    make_ill(&f->view.members[2]);
+    judge_add(f, "n4", "h4:7081", "h4:7080");
+    assert_allowed(f);
+    add_row(f, 4, MEMBER_AUTO);
+    f->change.id = 4;
+    judge_add(f, "n4", "h4:7081", "h4:7080");
+    assert_verdict(f, MEMBERSHIP_UNDER_WAY, MEMBER_REASON_NONE, "in progress");
+
+    make_ill(add_member(f, 4, NODE_ROLE_STANDBY));
+    f->table.rows[3].wanted = MEMBER_VOTER; /* It has failed before its promotion. */
+    judge(f, MEMBER_CHANGE_ROLE, "n4", MEMBER_STANDBY);
+    assert_allowed(f);
+    judge(f, MEMBER_CHANGE_REMOVE, "n4", MEMBER_AS_IS);
+    assert_allowed(f);
+
+    make_ill(&f->view.members[1]);
+    judge(f, MEMBER_CHANGE_REMOVE, "n4", MEMBER_AS_IS);
+    assert_refused(f, MEMBER_REASON_QUORUM, "only 1 of the remaining 3 voters");
+    add_removed(f, 4, false);
+    judge(f, MEMBER_CHANGE_REMOVE, "n4", MEMBER_AS_IS);
+    assert_verdict(f, MEMBERSHIP_UNDER_WAY, MEMBER_REASON_QUORUM, "waiting for these voters: n2");
 }
 
 static void force_needs_a_majority_only(void **state)
@@ -910,7 +972,8 @@ int main(void)
         TEST(the_seat_of_one_that_goes_is_counted_as_free),
         TEST(of_two_the_one_in_the_emptier_zone_gets_the_vote),
         TEST(nothing_is_done_while_a_change_is_not_allowed),
-        TEST(every_step_waits_for_all_voters),
+        TEST(a_change_of_the_voters_waits_for_all_voters),
+        TEST(a_step_that_keeps_the_voters_needs_a_majority),
         TEST(a_voter_that_is_ill_goes_before_anything_else),
         TEST(with_two_ill_voters_only_what_is_forced_goes_on),
         TEST(the_last_voter_stays),
@@ -926,6 +989,7 @@ int main(void)
         TEST(a_cluster_has_a_largest_size),
         TEST(one_that_joins_is_done_when_it_is_in_the_configuration),
         TEST(what_would_wait_for_a_voter_is_refused_with_its_name),
+        TEST(members_without_a_vote_change_while_a_voter_is_dead),
         TEST(force_needs_a_majority_only),
         TEST(what_others_wait_for_is_counted),
         TEST(only_one_that_is_well_becomes_a_voter),
