@@ -146,7 +146,8 @@ static enum status write_news(struct live_body *body)
     if (view == NULL) {
         return STATUS_IO; /* The store has reported the cause; the client can try another node. */
     }
-    status = body->write(body, view);
+    /* Check the rights in this view, so that nothing that follows a revocation is sent. */
+    status = access_lasts(body->thread, &body->grant) ? body->write(body, view) : STATUS_END;
     reads_view_end(body->thread->reads);
     return status;
 }

@@ -3,8 +3,8 @@
  *
  * Browsers stop reconnecting on any status but 200. So a node that cannot confirm that it is up to
  * date sends 200 with no frames, and at shutdown it ends the body. The client then reconnects after
- * a randomized delay, with the id of its last frame. The body also ends within 15 s after the
- * client loses its access rights.
+ * a randomized delay, with the id of its last frame. A client that has lost its access rights gets
+ * nothing more from the state, and its body ends within 15 s.
  *
  * Some client libraries call their handler at every empty line, so an empty line is sent only after
  * data. Comment lines and the "retry" line therefore become part of the next frame.
@@ -41,7 +41,7 @@ struct live_body {
     struct body_source source;
     struct api_thread *thread;
     struct deadline alive;
-    struct deadline look; /* Timer for the next check of the client's rights. */
+    struct deadline look; /* Timer that checks the rights of a client without news. */
     struct access_grant grant;
     bool is_ended;
     struct buffer rest;   /* Bytes that did not fit into the last piece. */

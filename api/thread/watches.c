@@ -236,8 +236,8 @@ static enum status tell_of_next_revision(struct watches *watches, struct view *v
     enum status status = change_read(view->txn, watches->seen + 1, &set);
 
     /* A change to a token or issuer writes an empty record, and may revoke a waiting request's
-     * rights. So notify the task watches; streams and feeds recheck their rights on a timer. Any
-     * client can also cause empty records, so @n_empty throttles these notifications. */
+     * rights. So notify the task watches; streams and feeds recheck their rights before they send.
+     * Any client can also cause empty records, so @n_empty throttles these notifications. */
     if (status == STATUS_OK && set.n_changes == 0 && watches->n_empty++ == 0) {
         tell_kind(watches, WATCH_TASK, WATCH_OTHER);
     }

@@ -263,6 +263,28 @@ static void it_ends_when_the_right_is_gone(void **state)
     api_free(reply);
 }
 
+static void nothing_is_sent_that_follows_the_loss_of_the_right(void **state)
+{
+    struct operation rights = {
+        .kind = OPERATION_TOKEN_PUT,
+        .token = {.name = slice_of_string(TOKEN_ANONYMOUS),
+                  .rights = {.kind = FIELD_SET, .value = slice_of_string("write:other")}},
+    };
+    struct api_fixture *f = *state;
+    struct buffer text = BUFFER_EMPTY;
+    struct reply *reply = follow(f, "", "");
+
+    (void)take(f, reply, PIECE);
+    put(f, NS "/items/unsent");
+    fake_node_operate(f->node, &rights);
+    turn(f);
+
+    assert_false(api_read(reply, PIECE, &text));
+    assert_int_equal(text.size, 0);
+    buffer_close(&text);
+    api_free(reply);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
@@ -275,6 +297,7 @@ int main(void)
         TEST(a_filter_that_fits_none_of_two_million_changes_resumes),
         TEST(a_position_from_before_a_restore_is_reset),
         TEST(it_ends_when_the_right_is_gone),
+        TEST(nothing_is_sent_that_follows_the_loss_of_the_right),
         TEST(wrong_questions_are_refused),
     };
 
