@@ -77,6 +77,7 @@ libraftroom_a_SOURCES = \
 	raft/net/peer_private.h \
 	raft/node/disk_room.c raft/node/disk_room.h \
 	raft/node/inbox.c raft/node/inbox.h \
+	raft/node/level_file.c raft/node/level_file.h \
 	raft/node/node.c raft/node/node.h \
 	raft/node/node_agreement.c \
 	raft/node/node_archive.c \

@@ -57,12 +57,14 @@ void agreement_open_members(struct agreement *agreement)
 {
     const struct changes_options changes = {
         .cluster_id = agreement->cluster_id,
+        .version = agreement->options.version,
         .feature_level = agreement->options.feature_level,
         .target_voters = agreement->options.target_voters,
         .replace_dead_ms = agreement->options.replace_dead_ms,
         .replace_lost_ms = agreement->options.replace_lost_ms,
         .remove_temporary_ms = agreement->options.remove_temporary_ms,
         .feature_delay_ms = agreement->options.feature_delay_ms,
+        .saved_level = agreement->options.saved_level,
         .is_new_cluster = agreement->options.is_new_cluster,
         .seam = agreement->seam,
         .view = &agreement->view,

@@ -27,14 +27,16 @@
 #include "raft/protocols/roster.h"
 
 struct changes_options {
-    /* The same as in struct agreement_options. @cluster_id is borrowed. */
+    /* The same as in struct agreement_options. The strings are borrowed. */
     const char *cluster_id;
+    const char *version;
     unsigned feature_level;
     unsigned target_voters;
     uint64_t replace_dead_ms;
     uint64_t replace_lost_ms;
     uint64_t remove_temporary_ms;
     uint64_t feature_delay_ms;
+    struct supported_level saved_level;
     bool is_new_cluster;
     /* Borrowed. The owner keeps the data up to date. */
     struct seam *seam;
@@ -60,6 +62,7 @@ struct changes {
     /* Callers may read these fields. */
     unsigned raised_level; /* The feature level proposed in this term; 0 if there is none. */
     bool is_quiet;         /* Proposals are paused until a member to be promoted has caught up. */
+    struct level_age level_age;
     /* Private. */
     struct changes_options options;
     uint64_t now_ms;
@@ -79,7 +82,6 @@ struct changes {
     struct member_change dialled;
     uint64_t offered_id;
 
-    struct level_age level_age;
     unsigned awaited_level; /* The upcoming feature level that was last logged, or 0. */
 };
 

@@ -1,7 +1,7 @@
 /* A thread that looks at what may wait for a disk: the free space, the member
  * table, and whether the files of this node are still there, ten times a second. When the table
  * does not say what is true of this node, it submits a command that does. It also saves where
- * members were reached last. */
+ * members were reached last, and how much of --feature-delay has passed. */
 #ifndef HOLDFAST_RAFT_WATCHER_H
 #define HOLDFAST_RAFT_WATCHER_H
 
@@ -10,6 +10,7 @@
 #include "base/os/files.h"
 #include "raft/net/known_places.h"
 #include "raft/members/members.h"
+#include "raft/node/level_file.h"
 
 struct node;
 struct watcher;
@@ -26,6 +27,7 @@ struct watcher_options {
     /* Files that must stay where they are (raft/node/presence.h); ends with NULL. */
     const char *const *files;
     struct known_places *places; /* Saved by the thread. */
+    struct level_file level_file; /* Already loaded. The thread saves it. */
     struct authority_file *authority; /* Or NULL. */
     unsigned authority_look_ms;       /* Between two reads of it. 0: AUTHORITY_LOOK_MS. */
     /* Until this is set, a drain in the table is that of an earlier process, and the thread ends it.
