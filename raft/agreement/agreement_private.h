@@ -37,6 +37,7 @@ struct time_steps {
     uint64_t wait_end_ms;  /* After a jump, nothing is stamped until then; 0: there was none. */
     uint64_t pause_end_ms; /* Until then, a jump causes no wait. */
     bool has_warned;       /* The log says that this leader does not know the time. */
+    bool allows_writes;    /* Held time refuses no write for the rest of this process. */
 };
 
 struct agreement {

@@ -558,7 +558,13 @@ static void look_at_cluster_time(struct search *search)
     char rest[SPAN_BYTES];
 
     (void)span_of(lead_ms, span);
-    if (search->status->is_time_held) {
+    if (search->status->is_time_held && search->status->is_time_held_since_start) {
+        add(search, WARNING_TIME_HELD, 0,
+            "the clocks are %s ahead of cluster time, so this node refuses writes. If they are "
+            "wrong, correct them. Otherwise run \"holdfast time accept\" with today's date; this "
+            "expires what was due in that period",
+            span);
+    } else if (search->status->is_time_held) {
         add(search, WARNING_TIME_HELD, 0,
             "the clocks are %s ahead of cluster time, so nothing has expired for that period. If "
             "they are wrong, correct them. Otherwise run \"holdfast time accept\" with today's "

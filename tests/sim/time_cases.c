@@ -57,6 +57,20 @@ static void expect_held(struct cluster *cluster, int64_t gap_ms)
     free(status);
 }
 
+static void expect_refusing_nodes(struct cluster *cluster, unsigned expected)
+{
+    struct node_status *status = malloc(sizeof *status);
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < NODES; i++) {
+        cluster_status(cluster, i, status);
+        n += status->is_time_held_since_start ? 1 : 0;
+    }
+    free(status);
+    SIM_EXPECT(cluster->sim, n == expected, "%u nodes refuse writes for the time, not %u", n,
+               expected);
+}
+
 /* The clients continue at once, before any node has had a tick. */
 static void sleep_for(struct cluster *cluster, int64_t ms)
 {
@@ -143,6 +157,7 @@ static void the_leader_crashes_during_a_step(struct cluster *cluster)
 static void all_stop_for_6_days(struct cluster *cluster)
 {
     stop_for(cluster, 6 * DAY_MS, false);
+    expect_refusing_nodes(cluster, 0);
     expect_right_time(cluster);
 }
 
@@ -150,7 +165,9 @@ static void all_stop_for_90_days(struct cluster *cluster)
 {
     cluster->clocks.must_not_lag = false;
     stop_for(cluster, 90 * DAY_MS, false);
+    expect_refusing_nodes(cluster, NODES); /* By their own clocks, */
     expect_held(cluster, 90 * DAY_MS);
+    expect_refusing_nodes(cluster, NODES); /* and by the majority clock. */
     stop_for(cluster, 0, false);
     expect_held(cluster, 90 * DAY_MS);
     EXPECT(accept_time(cluster, 2 * DAY_MS) == STATUS_PERMISSION, "a later date is accepted");
@@ -159,8 +176,10 @@ static void all_stop_for_90_days(struct cluster *cluster)
     cluster->clocks.has_consent = true;
     EXPECT(accept_time(cluster, -DAY_MS) == STATUS_OK, "the right date is refused");
     expect_right_time(cluster);
+    expect_refusing_nodes(cluster, 0);
     sleep_for(cluster, 8 * DAY_MS);
     expect_held(cluster, 8 * DAY_MS);
+    expect_refusing_nodes(cluster, 0);
 }
 
 static void held_time_does_not_creep_into_a_step(struct cluster *cluster)

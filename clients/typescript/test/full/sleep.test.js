@@ -52,7 +52,7 @@ async function chat() {
   await until(async () => (await hf.sessions.events(id).toArray()).at(-1).type === 'answer')
 }
 
-test('the example works after a night, and after a month with the command that its terminal names', async (t) => {
+test('the example works after a night, and after a month', async (t) => {
   setClock(0)
   await example.start({ ...SHIFTED, PORT: await takePort() })
   t.after(() => example.stop())
@@ -60,12 +60,10 @@ test('the example works after a night, and after a month with the command that i
   setClock(8 * HOUR_S)
   await until(() => isAt(example.hf, 8 * HOUR_S))
   await chat()
-  assert.doesNotMatch(example.process.output, /time accept/)
+  assert.doesNotMatch(example.process.output, /has stepped/)
 
   setClock(MONTH_S)
-  const [command] = await until(() => /^ +.* time accept YYYY-MM-DD$/m.exec(example.process.output))
-  const today = new Date(Date.now() + 1000 * MONTH_S).toISOString().slice(0, 10)
-  execFileSync('bash', ['-c', command.replace('YYYY-MM-DD', today)], { env: { ...process.env, ...SHIFTED } })
+  await until(() => example.process.output.includes("has stepped to this machine's clock"))
   assert.ok(await isAt(example.hf, MONTH_S))
   await chat()
 })
