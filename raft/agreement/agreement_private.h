@@ -22,6 +22,7 @@
 #include "raft/protocols/succession.h"
 #include "raft/seam/seam.h"
 #include "storage/schema/command.h"
+#include "storage/schema/entry.h"
 
 /* A write to the log that takes so long makes the disk slow. */
 #define AGREEMENT_SLOW_DISK_MS 1000u
@@ -38,6 +39,9 @@ struct time_steps {
     uint64_t pause_end_ms; /* Until then, a jump causes no wait. */
     bool has_warned;       /* The log says that this leader does not know the time. */
     bool allows_writes;    /* Held time refuses no write for the rest of this process. */
+    /* The feature level of the state and the log with which this process began. A node that began
+     * without a log counts all entries. */
+    unsigned start_level;
 };
 
 struct agreement {
@@ -170,7 +174,7 @@ bool agreement_has_unstamped_time(const struct agreement *agreement);
 /* The life of an entry. */
 void agreement_time_proposed(struct agreement *agreement, uint64_t index);
 void agreement_time_committed(struct agreement *agreement, uint64_t index, uint64_t term,
-                              uint64_t stamp_ms);
+                              const struct entry *entry);
 void agreement_time_executed(struct agreement *agreement, const struct applied *work);
 /* As changes_options.accept_time. */
 bool agreement_accept_time(void *data, uint64_t date_ms, struct membership_judgement *judgement);
