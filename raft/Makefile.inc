@@ -117,6 +117,7 @@ libraftroom_a_SOURCES = \
 	raft/recovery/donor_link.c raft/recovery/donor_link.h \
 	raft/recovery/image_choice.c raft/recovery/image_choice.h \
 	raft/recovery/offline.c raft/recovery/offline.h \
+	raft/recovery/offline_logs.c raft/recovery/offline_logs.h \
 	raft/recovery/offline_members.c raft/recovery/offline_members.h \
 	raft/recovery/offline_private.h \
 	raft/recovery/offline_repeat.c \

@@ -3,9 +3,11 @@
 #include <stdlib.h>
 
 #include "base/os/files.h"
+#include "raft/recovery/offline_logs.h"
 #include "raft/recovery/offline_private.h"
 #include "storage/archive/backup/parent.h"
-#include "storage/archive/restore/restore.h"
+#include "storage/archive/restore/history.h"
+#include "storage/archive/restore/transfer.h"
 
 #define SEARCH_FILE "/later"
 
@@ -28,28 +30,78 @@ static enum status find_point(struct store *store, const char *rebased_id,
     return status;
 }
 
-static enum status plan(struct restore *archive, const char *directory, const char *rebased_id,
-                        struct repeat *repeat, struct error *error)
+/* --- Searching --- */
+
+static void on_warning(void *data, const char *warning)
 {
-    struct later_point point;
-    struct store *store;
-    enum status status = store_open(&(struct store_options){.directory = directory}, &store, error);
+    const struct offline_restore *options = data;
+
+    if (options->on_notice != NULL) {
+        options->on_notice(options->data, warning, NULL);
+    }
+}
+
+static enum status read_logs(void *logs, struct later *later, struct error *error)
+{
+    return offline_logs_search(logs, later, error);
+}
+
+/* Search @sources, and also the logs and the repository of the node in the data directory @path. */
+static enum status search_with_node(struct history_sources sources, const char *path,
+                                    struct later *later, struct error *error)
+{
+    struct offline_logs logs = {.n = 0};
+    char *url;
+    enum status status = offline_local_url(path, &url, error);
 
     if (status != STATUS_OK) {
         return status;
     }
-    status = find_point(store, rebased_id, &point, error);
+    status = offline_logs_find(&logs, path, error);
     if (status == STATUS_OK) {
-        struct later later = later_begin(restore_facts(archive)->cluster_id, &point);
-        char *path = files_join(directory, SEARCH_FILE);
-
-        status = restore_search(archive, path, &later, error);
-        status = status == STATUS_OK ? repeat_plan(repeat, &later, store, error) : status;
-        later_close(&later);
-        free(path);
+        sources.local_url = url;
+        sources.cluster_ids = (const char *const *)logs.cluster_ids;
+        sources.n_cluster_ids = logs.n;
+        sources.read_logs = read_logs;
+        sources.logs = &logs;
+        status = history_search(&sources, later, error);
     }
-    store_close(store);
+    offline_logs_close(&logs);
+    free(url);
     return status;
+}
+
+static enum status search(struct offline_restore options, struct restore *archive,
+                          const char *directory, struct later *later, struct error *error)
+{
+    char *path = files_join(directory, SEARCH_FILE);
+    const struct history_sources sources = {
+        .archive = archive, .path = path, .on_warning = on_warning, .data = &options};
+    const enum status status = options.replaced == NULL
+                                   ? history_search(&sources, later, error)
+                                   : search_with_node(sources, options.replaced, later, error);
+
+    free(path);
+    return status;
+}
+
+/* --- Asking --- */
+
+static void report(const struct offline_restore *options, const struct later *later,
+                   const struct repeat *repeat)
+{
+    if (options->on_later != NULL) {
+        options->on_later(options->data, buffer_slice(&repeat->description));
+    }
+    if (options->on_conflict != NULL && repeat->n_erasures > 0) {
+        size_t n;
+        struct transfer_conflict *conflicts = transfer_list_conflicts(later, &n);
+
+        for (size_t i = 0; i < n; i++) {
+            options->on_conflict(options->data, &conflicts[i]);
+        }
+        free(conflicts);
+    }
 }
 
 static enum status ask(const struct repeat *repeat, struct error *error)
@@ -70,25 +122,63 @@ static enum status ask(const struct repeat *repeat, struct error *error)
                      other);
 }
 
-enum status offline_plan_repeat(const struct offline_restore *options, struct restore *archive,
-                                const char *directory, const char *rebased_id,
-                                struct repeat *repeat, struct error *error)
+static enum status decide(const struct offline_restore *options, const struct later *later,
+                          struct repeat *repeat, struct error *error)
 {
     enum status status;
 
-    if (options->with_erased && options->with_revoked) {
-        return STATUS_OK;
-    }
     repeat->with_erased = options->with_erased;
     repeat->with_revoked = options->with_revoked;
-    status = plan(archive, directory, rebased_id, repeat, error);
+    status = repeat_plan(repeat, later, error);
     if (status != STATUS_OK || repeat->description.size == 0) {
         return status;
     }
-    if (options->on_later != NULL) {
-        options->on_later(options->data, buffer_slice(&repeat->description));
-    }
+    report(options, later, repeat);
     return options->repeats ? STATUS_OK : ask(repeat, error);
+}
+
+enum status offline_plan_repeat(const struct offline_restore *options, struct restore *archive,
+                                const char *directory, const struct offline_made *made,
+                                bool is_rebased, struct repeat *repeat, struct error *error)
+{
+    struct later_point point;
+    struct store *store;
+    enum status status;
+
+    if ((options->with_erased && options->with_revoked) ||
+        (archive == NULL && options->replaced == NULL)) {
+        return STATUS_OK;
+    }
+    status = store_open(&(struct store_options){.directory = directory}, &store, error);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = find_point(store, is_rebased ? made->identity.cluster_id : NULL, &point, error);
+    if (status == STATUS_OK) {
+        struct later later = later_begin(store, made->old_cluster_id, &point);
+
+        status = search(*options, archive, directory, &later, error);
+        status = status == STATUS_OK ? decide(options, &later, repeat, error) : status;
+        later_close(&later);
+    }
+    store_close(store);
+    return status;
+}
+
+enum status offline_local_url(const char *path, char **url, struct error *error)
+{
+    struct buffer text = BUFFER_EMPTY;
+    char *absolute;
+    const enum status status = files_absolute(path, &absolute, error);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    buffer_append_format(&text, "file://%s/archive", absolute);
+    buffer_append_byte(&text, '\0');
+    free(absolute);
+    *url = (char *)text.data;
+    return STATUS_OK;
 }
 
 enum status offline_forget_search(const char *directory, struct error *error)

@@ -131,7 +131,6 @@ enum cli_exit cli_archive_begin(struct cli *cli, const char *url, struct cli_arc
                                         .on_retry = on_retry,
                                         .on_damage = on_damage,
                                         .on_mismatch = on_warning,
-                                        .on_gap = on_warning,
                                         .on_earlier_cluster = on_earlier_cluster};
     options->accepts_mismatch = cli_given(cli->options, CLI_ACCEPT_HASH_MISMATCH);
     if (values[CLI_TO_REVISION] != NULL &&

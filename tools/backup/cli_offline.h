@@ -33,11 +33,11 @@ MUST_USE enum status cli_offline_check_restore(const struct cli_options *options
                                                struct error *error);
 enum cli_exit cli_offline_restore(struct cli *cli);
 
-/* Restore @source into @directory without printing the result. Unless they are empty, the fields of
- * @self and @cluster_id are the defaults for --name, --peer-address, --api-address and --cluster.
- */
+/* Restore @source into @directory without printing the result. @replaced is the node that the new
+ * one replaces, or NULL. Unless they are empty, that node's fields and @cluster_id are the defaults
+ * for --name, --peer-address, --api-address and --cluster. */
 enum cli_exit cli_offline_restore_into(struct cli *cli, const char *source, const char *directory,
-                                       const struct identity_member *self, const char *cluster_id,
+                                       const struct replacement *replaced, const char *cluster_id,
                                        struct offline_made *made);
 
 /* --- Defined in cli_replace.c --- */

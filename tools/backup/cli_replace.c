@@ -240,19 +240,12 @@ static void name_other_clusters(const struct cli *cli, const char *url, const ch
  * frees the result. Returns NULL on error. */
 static char *find_source(struct cli *cli, const char *directory)
 {
-    struct buffer url = BUFFER_EMPTY;
-    char *absolute;
+    char *url;
 
     if (strcmp(cli->options->operands[0], CLI_OFFLINE_LOCAL) != 0) {
         return memory_copy_string(cli->options->operands[0]);
     }
-    if (files_absolute(directory, &absolute, &cli->error) != STATUS_OK) {
-        return NULL;
-    }
-    buffer_append_format(&url, "file://%s/archive", absolute);
-    buffer_append_byte(&url, '\0');
-    free(absolute);
-    return (char *)url.data;
+    return offline_local_url(directory, &url, &cli->error) == STATUS_OK ? url : NULL;
 }
 
 static enum cli_exit restore_source(struct cli *cli, const struct replacement *replacement,
@@ -271,12 +264,10 @@ static enum cli_exit restore_source(struct cli *cli, const struct replacement *r
         return code;
     }
     if (strcmp(chosen, own) != 0) {
-        cli_warn("that time is before an earlier restore, so cluster %s was chosen. Its archive "
-                 "lacks the erasures and revocations since that restore: repeat those yourself",
-                 chosen);
+        cli_warn("that time is before an earlier restore, so cluster %s was chosen", chosen);
     }
     cli_replace_warn_of_space(replacement->path);
-    code = cli_offline_restore_into(cli, source, folder, &replacement->self, chosen, made);
+    code = cli_offline_restore_into(cli, source, folder, replacement, chosen, made);
     if (chooses && code != CLI_FAILURE && strcmp(chosen, own) == 0) {
         name_other_clusters(cli, source, own);
     }

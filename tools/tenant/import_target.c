@@ -155,6 +155,17 @@ static enum cli_exit find_erasures(struct cli *cli, const char *ns, struct erasu
     return CLI_OK;
 }
 
+enum cli_exit import_target_count_erasures(struct cli *cli, const char *ns, uint64_t time_ms,
+                                           uint64_t *n)
+{
+    struct erasures found = {.since_ms = time_ms, .is_partial = true};
+    const enum cli_exit code = find_erasures(cli, ns, &found);
+
+    *n = found.n;
+    buffer_close(&found.names);
+    return code;
+}
+
 enum cli_exit import_target_check_erasures(struct cli *cli, const char *ns, uint64_t time_ms,
                                            const struct user_set *users, bool is_partial)
 {

@@ -31,6 +31,10 @@ void import_target_warn_of_settings(const struct import_target *target,
 /* Fail if an import into @ns is running. */
 enum cli_exit import_target_check_idle(struct cli *cli, const char *ns);
 
+/* Set *@n to the number of erasures in @ns that had not finished by @time_ms. */
+enum cli_exit import_target_count_erasures(struct cli *cli, const char *ns, uint64_t time_ms,
+                                           uint64_t *n);
+
 /* Check whether importing data from @time_ms (0 if unknown) could bring back any of @users who
  * have been erased from @ns since then. If so, fail with a list of the erasures; with
  * --with-erased, only warn. An erasure that was still running at @time_ms counts only if

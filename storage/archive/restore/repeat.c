@@ -18,7 +18,7 @@ static size_t size_in_bundle(const struct buffer *command)
 
 static bool has_room(const struct repeat *repeat, size_t size)
 {
-    return repeat->n_entries > 0 &&
+    return repeat->n_entries > repeat->n_revoking &&
            ENTRY_HEADER_BYTES + repeat->entries[repeat->n_entries - 1].size + size <=
                LIMIT_ENTRY_BYTES;
 }
@@ -151,6 +151,9 @@ static enum status add_erasures(struct repeat *repeat, struct view *view,
     if (status != STATUS_OK) {
         return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
+    if (changes[n - 1].time_ms > repeat->erased_ms) {
+        repeat->erased_ms = changes[n - 1].time_ms;
+    }
     describe_erasures(changes, n, &repeat->description);
     if (row.mode == NAMESPACE_IMPORTING) {
         buffer_append_string(&repeat->description,
@@ -175,6 +178,9 @@ static enum status add_changes(struct repeat *repeat, const struct later *later,
     for (size_t i = 0, alike; i < n && status == STATUS_OK; i += alike) {
         alike = later_count_alike(&changes[i], n - i);
         if (changes[i].kind == LATER_ERASURE && !repeat->with_erased) {
+            if (repeat->n_erasures == 0) {
+                repeat->n_revoking = repeat->n_entries;
+            }
             status = add_erasures(repeat, view, &changes[i], alike);
         } else if (changes[i].kind != LATER_ERASURE && !repeat->with_revoked) {
             status = add_revocation(repeat, view, &changes[i], alike);
@@ -184,11 +190,10 @@ static enum status add_changes(struct repeat *repeat, const struct later *later,
     return status;
 }
 
-enum status repeat_plan(struct repeat *repeat, const struct later *later, struct store *store,
-                        struct error *error)
+enum status repeat_plan(struct repeat *repeat, const struct later *later, struct error *error)
 {
     struct view view = {.txn = NULL};
-    enum status status = view_begin(store, &view, error);
+    enum status status = view_begin(later->store, &view, error);
 
     if (status != STATUS_OK) {
         view_close(&view);
@@ -206,7 +211,16 @@ enum status repeat_plan(struct repeat *repeat, const struct later *later, struct
                : error_set(error, status, "could not read the state: %s", status_text(status));
 }
 
-void repeat_seal(struct repeat *repeat, uint64_t index, uint64_t term)
+/* An import compares its source's time with that of each erasure, so an erasure must not seem
+ * earlier than its original. But a wrong clock may be the reason for the restore. */
+static uint64_t time_of_erasures(const struct repeat *repeat, uint64_t wall_ms)
+{
+    const uint64_t time_ms = repeat->erased_ms < wall_ms ? repeat->erased_ms : wall_ms;
+
+    return time_ms > repeat->time_ms ? time_ms : repeat->time_ms;
+}
+
+void repeat_seal(struct repeat *repeat, uint64_t index, uint64_t term, uint64_t wall_ms)
 {
     /* Erasures, tokens and issuers came with one level, to which rebase() raises an older state. */
     const unsigned least = operation_type(OPERATION_USER_ERASE)->level;
@@ -216,7 +230,8 @@ void repeat_seal(struct repeat *repeat, uint64_t index, uint64_t term)
         struct buffer bundle = buffer_take(&repeat->entries[i]);
         struct buffer *entry = &repeat->entries[i];
 
-        entry_begin(entry, level, 0, term, repeat->time_ms);
+        entry_begin(entry, level, 0, term,
+                    i < repeat->n_revoking ? repeat->time_ms : time_of_erasures(repeat, wall_ms));
         entry_set_index(entry, index + 1 + i);
         entry_add_bundle(entry, buffer_slice(&bundle));
         entry_finish(entry);

@@ -8,7 +8,6 @@
 #define HOLDFAST_STORAGE_ARCHIVE_REPEAT_H
 
 #include "storage/archive/restore/later.h"
-#include "storage/kv/store.h"
 
 /* Initialize by zeroing, and release with repeat_close(). */
 struct repeat {
@@ -27,15 +26,17 @@ struct repeat {
     /* Private. Until repeat_seal(), each of the entries is only a bundle. */
     uint32_t n_commands; /* In the last bundle. */
     unsigned feature_level;
-    uint64_t time_ms;
+    uint64_t time_ms;   /* Of the restored state. */
+    uint64_t erased_ms; /* Time of the last erasure, or 0. */
+    size_t n_revoking;  /* Entries before the first one with erasures; 0 if there is none. */
 };
 
-/* Work out what @later takes from the restored state in @store, which may be rebased already. Fails
- * if the state cannot be read. */
+/* Work out what @later takes from its restored state. Fails if the state cannot be read. */
 MUST_USE enum status repeat_plan(struct repeat *repeat, const struct later *later,
-                                 struct store *store, struct error *error);
-/* Make the entries, for a log that begins after @index in @term. They have the state's time. */
-void repeat_seal(struct repeat *repeat, uint64_t index, uint64_t term);
+                                 struct error *error);
+/* Make the entries, for a log that begins after @index in @term. Revocations have the state's time.
+ * Erasures have the time of the last of them, but not one after @wall_ms, this machine's time. */
+void repeat_seal(struct repeat *repeat, uint64_t index, uint64_t term, uint64_t wall_ms);
 void repeat_close(struct repeat *repeat);
 
 #endif

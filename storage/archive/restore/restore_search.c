@@ -1,16 +1,13 @@
-/* Reads the log entries after a restored point, without executing them, and collects the erasures
- * and the changes of tokens and issuers (later.h).
+/* Reads the log entries after a restored point, without executing them, and collects the changes
+ * that the restore would undo (later.h).
  *
  * Like a replay, it turns to other objects and chains if an object is unusable. Entries that none
  * of them has are recorded as a gap, which a later run tries again: it may have the missing key. */
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/core/memory.h"
 #include "storage/archive/restore/later.h"
 #include "storage/archive/restore/restore_private.h"
-#include "storage/schema/entry.h"
 
 #define SAVE_BYTES (256U << 20) /* An interrupted search loses about this many bytes. */
 
@@ -33,32 +30,11 @@ static struct later_point point_of(const struct step *step)
 
 /* --- Log entries --- */
 
-static enum status add_entry(struct later *later, const struct step *step)
-{
-    struct entry entry;
-    struct bundle bundle;
-    struct slice bytes;
-    enum status status = entry_decode(step->entry, &entry, NULL);
-
-    while (status == STATUS_OK && entry_next_bundle(&entry.bundles, &bundle)) {
-        while (status == STATUS_OK && bundle_next_command(&bundle.commands, &bytes)) {
-            struct command command;
-
-            status = command_decode(bytes, &command, NULL);
-            if (status == STATUS_OK) {
-                later_add(later, &command, step->time_ms);
-                command_close(&command);
-            }
-        }
-    }
-    return status;
-}
-
 static enum status on_step(void *data, const struct step *step, struct error *error)
 {
     struct search *search = data;
     struct later *later = search->later;
-    const size_t size = later->changes.size;
+    enum status status;
 
     if (step->index <= search->index) {
         return STATUS_OK;
@@ -66,9 +42,12 @@ static enum status on_step(void *data, const struct step *step, struct error *er
     if (search->index >= search->last_index) {
         return error_set(error, STATUS_END, "the step was searched before");
     }
-    if (step->entry.size > 0 && add_entry(later, step) != STATUS_OK) {
-        later->changes.size = size; /* A newer version wrote the entry. */
-        later_add_gap(later, step->index, step->index);
+    status = step->entry.size == 0 ? STATUS_OK
+                                   : later_add_entry(later, step->entry, step->time_ms, error);
+    if (status == STATUS_UNSUPPORTED) {
+        later_add_gap(later, step->index, step->index); /* A newer version wrote the entry. */
+    } else if (status != STATUS_OK) {
+        return status;
     }
     search->index = step->index;
     search->bytes += step->entry.size;
@@ -288,26 +267,6 @@ static enum status retry_gaps(struct search *search, struct error *error)
 
 /* --- The search --- */
 
-static void report_gaps(const struct restore *restore, const struct later *later)
-{
-    char warning[ERROR_MAX_TEXT];
-
-    for (size_t i = 0; i < later->n_gaps && restore->options.on_gap != NULL; i++) {
-        const struct later_gap *gap = &later->gaps[i];
-        char last[32] = "the archive's end";
-
-        /* Neither text can be truncated. */
-        if (gap->last_index != UINT64_MAX) {
-            (void)snprintf(last, sizeof last, "%" PRIu64, gap->last_index);
-        }
-        (void)snprintf(warning, sizeof warning,
-                       "the log entries from %" PRIu64 " to %s are missing or unreadable. If they "
-                       "erased a user or revoked a token, you must do that again yourself",
-                       gap->first_index, last);
-        restore->options.on_gap(restore->options.data, warning);
-    }
-}
-
 enum status restore_search(struct restore *restore, const char *path, struct later *later,
                            struct error *error)
 {
@@ -315,6 +274,7 @@ enum status restore_search(struct restore *restore, const char *path, struct lat
     const uint64_t end = restore->damaged_end == NULL ? restore->facts.end_index : UINT64_MAX;
     enum status status = path == NULL ? STATUS_OK : load(&search, error);
 
+    later->url = repository_url(restore->repository);
     if (status == STATUS_OK) {
         status = retry_gaps(&search, error);
     }
@@ -324,8 +284,6 @@ enum status restore_search(struct restore *restore, const char *path, struct lat
     if (status == STATUS_OK && search.bytes > search.saved_bytes) {
         status = save(&search, error);
     }
-    if (status == STATUS_OK) {
-        report_gaps(restore, later);
-    }
+    later->url = NULL;
     return status;
 }

@@ -255,13 +255,10 @@ static void on_gap(void *data, const char *warning)
 /* Return the number of changes after @from. */
 static size_t search(struct fixture *f, const struct archive_fixture_point *from)
 {
-    const struct restore_options options = {.url = f->archive->url,
-                                            .to_revision = from->revision,
-                                            .to_time_ms = UINT64_MAX,
-                                            .data = f,
-                                            .on_gap = on_gap};
+    const struct restore_options options = {
+        .url = f->archive->url, .to_revision = from->revision, .to_time_ms = UINT64_MAX};
     const struct later_point point = {from->index, from->time_ms, {from->hash[0], from->hash[1]}};
-    struct later later = later_begin(f->archive->cluster_id, &point);
+    struct later later = later_begin(f->archive->state->store, f->archive->cluster_id, &point);
     struct restore *restore;
     struct error error;
     size_t n;
@@ -269,6 +266,7 @@ static size_t search(struct fixture *f, const struct archive_fixture_point *from
     f->gaps[0] = '\0';
     assert_int_equal(restore_open(&options, &restore, &error), STATUS_OK);
     assert_int_equal(restore_search(restore, f->search_path, &later, &error), STATUS_OK);
+    later_report_gaps(&later, on_gap, f);
     free(later_list(&later, &n));
     later_close(&later);
     restore_close(restore);
@@ -318,7 +316,7 @@ static void a_damaged_end_is_named(void **state)
     archive_harm(f->archive->repository, erase(f, 1, 2).name, HARM_HEADER);
     for (unsigned run = 0; run < 2; run++) {
         assert_int_equal(search(f, &f->point), 1);
-        assert_non_null(strstr(f->gaps, "to the archive's end are missing"));
+        assert_non_null(strstr(f->gaps, "on, if there are any, are missing"));
     }
 }
 
@@ -329,9 +327,9 @@ static void save_nothing(struct fixture *f, const char *cluster_id, uint64_t res
     const struct archive_fixture_point *from = &f->point;
     const struct archive_fixture_point *end = &f->archive->points[f->archive->n_points - 1];
     struct later later = later_begin(
-        cluster_id, &(struct later_point){from->index,
-                                          from->time_ms,
-                                          {from->hash[0] ^ restored_bits, from->hash[1]}});
+        f->archive->state->store, cluster_id,
+        &(struct later_point){
+            from->index, from->time_ms, {from->hash[0] ^ restored_bits, from->hash[1]}});
     struct error error;
 
     later.read =

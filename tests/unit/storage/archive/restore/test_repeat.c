@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "storage/archive/restore/repeat.h"
+#include "storage/archive/restore/transfer.h"
 #include "storage/nouns/issuer.h"
 #include "storage/nouns/token.h"
 #include "storage/schema/entry.h"
@@ -33,6 +34,7 @@ struct fixture {
     struct state_fixture *state;
     struct later later;
     struct repeat repeat;
+    uint64_t wall_ms; /* Of the machine that restores. */
 };
 
 static void raise_level(struct fixture *f, uint8_t level)
@@ -48,7 +50,8 @@ static int setup_at_first_level(void **state)
 
     assert_non_null(f);
     f->state = state_new();
-    f->later = later_begin(CLUSTER, &(struct later_point){.index = 0});
+    f->later = later_begin(f->state->store, CLUSTER, &(struct later_point){.index = 0});
+    f->wall_ms = f->state->now_ms + 100 * HOUR_MS;
     (void)state_operate(f->state, &put);
     *state = f;
     return 0;
@@ -79,6 +82,14 @@ static void before(struct fixture *f, struct operation operation)
     assert_false(result_is_refusal(&answer.first));
 }
 
+static void add(struct fixture *f, const struct command *command, uint64_t delay_ms)
+{
+    struct state_fixture *s = f->state;
+
+    state_commit(s);
+    assert_int_equal(later_add(&f->later, command, s->now_ms + delay_ms, &s->error), STATUS_OK);
+}
+
 /* An hour after the restored point, with all that would keep a copy from being executed. */
 static void after_in(struct fixture *f, const char *ns, struct operation operation)
 {
@@ -90,7 +101,7 @@ static void after_in(struct fixture *f, const char *ns, struct operation operati
 
     operation.preconditions.if_match =
         (struct condition){.kind = CONDITION_TAGS, .n_tags = 1, .tags = {999}};
-    later_add(&f->later, &command, f->state->now_ms + HOUR_MS);
+    add(f, &command, HOUR_MS);
 }
 
 static void after(struct fixture *f, struct operation operation)
@@ -127,10 +138,10 @@ static void restore(struct fixture *f)
     struct state_fixture *s = f->state;
     const enum namespace_mode mode = mode_of_default(f);
 
-    assert_int_equal(repeat_plan(&f->repeat, &f->later, s->store, &s->error), STATUS_OK);
+    assert_int_equal(repeat_plan(&f->repeat, &f->later, &s->error), STATUS_OK);
     buffer_append_byte(&f->repeat.description, 0);
     state_rebase(s, machine_revision(s->machine) + 1000);
-    repeat_seal(&f->repeat, s->index, 7);
+    repeat_seal(&f->repeat, s->index, 7, f->wall_ms);
     for (size_t i = 0; i < f->repeat.n_entries; i++) {
         const struct slice entry = buffer_slice(&f->repeat.entries[i]);
 
@@ -141,7 +152,7 @@ static void restore(struct fixture *f)
             STATUS_OK);
         assert_int_equal(mode_of_default(f), mode);
     }
-    assert_int_equal(machine_time_ms(s->machine), s->now_ms);
+    assert_true(f->repeat.n_erasures > 0 || machine_time_ms(s->machine) == s->now_ms);
 }
 
 static void expect_line(const struct fixture *f, const char *words)
@@ -443,6 +454,159 @@ static void a_read_only_namespace_is_opened_in_each_entry(void **state)
     expect_split(*state, true, 1);
 }
 
+static void erase_after(struct fixture *f, const char *user_id, uint64_t delay_ms)
+{
+    struct operation erasure = erasure_of(user_id);
+
+    add(f,
+        &(struct command){
+            .ns = slice_of_string("default"), .n_operations = 1, .operations = &erasure},
+        delay_ms);
+}
+
+static void erasures_have_the_time_of_the_last_and_revocations_that_of_the_state(void **state)
+{
+    struct fixture *f = *state;
+    struct operation shortened = token(OPERATION_TOKEN_PUT, "web", "read", SECRET_A);
+
+    before(f, shortened);
+    shortened.token.ttl = (struct ttl){TTL_SET, 9 * HOUR_MS};
+    after(f, shortened);
+    erase_after(f, "ann", 3 * HOUR_MS);
+    erase_after(f, "bob", 2 * HOUR_MS);
+    restore(f);
+    assert_int_equal(f->repeat.n_entries, 2);
+    assert_int_equal(entry_time_ms(buffer_slice(&f->repeat.entries[0])), STATE_START_MS);
+    assert_int_equal(machine_time_ms(f->state->machine), STATE_START_MS + 3 * HOUR_MS);
+    assert_int_equal(expect_token(f, "web", "read", SECRET_A), STATE_START_MS + 10 * HOUR_MS);
+}
+
+static void an_erasure_is_no_later_than_the_clock(void **state)
+{
+    struct fixture *f = *state;
+
+    erase_after(f, "ann", f->wall_ms + 1 - STATE_START_MS);
+    restore(f);
+    assert_int_equal(machine_time_ms(f->state->machine), f->wall_ms);
+}
+
+static void an_erasure_is_no_earlier_than_the_state(void **state)
+{
+    struct fixture *f = *state;
+
+    f->wall_ms = STATE_START_MS - 1;
+    erase_after(f, "ann", HOUR_MS);
+    restore(f);
+    assert_int_equal(entry_time_ms(buffer_slice(&f->repeat.entries[0])), STATE_START_MS);
+}
+
+/* --- Retries --- */
+
+static void a_retry_counts_only_once_its_response_has_expired(void **state)
+{
+    struct fixture *f = *state;
+    struct operation erasure = erasure_of("ann");
+    const struct command command = {.ns = slice_of_string("default"),
+                                    .idempotency_key = slice_of_string("job-1"),
+                                    .n_operations = 1,
+                                    .operations = &erasure};
+
+    (void)state_execute(f->state, &command);
+    add(f, &command, LIMIT_IDEMPOTENCY_MS - 1);
+    assert_int_equal(f->later.changes.size, 0);
+    add(f, &command, LIMIT_IDEMPOTENCY_MS);
+    restore(f);
+    assert_int_equal(f->repeat.n_erasures, 1);
+}
+
+static void a_retried_deletion_spares_the_new_token(void **state)
+{
+    struct fixture *f = *state;
+    struct operation deletion = token(OPERATION_TOKEN_DELETE, "web", NULL, NULL);
+    const struct command command = {
+        .idempotency_key = slice_of_string("job-1"), .n_operations = 1, .operations = &deletion};
+
+    before(f, token(OPERATION_TOKEN_PUT, "web", "read", SECRET_A));
+    (void)state_execute(f->state, &command);
+    before(f, token(OPERATION_TOKEN_PUT, "web", "read", SECRET_B));
+    add(f, &command, HOUR_MS);
+    restore(f);
+    (void)expect_token(f, "web", "read", SECRET_B);
+}
+
+/* --- Transfers --- */
+
+/* A NULL @user_id removes the user. */
+static struct operation session(enum operation_kind kind, const char *id, const char *user_id)
+{
+    const struct text_field null = {.kind = FIELD_NULL};
+
+    return (struct operation){
+        .kind = kind,
+        .session = {.id = slice_of_string(id),
+                    .fields.user_id = user_id == NULL ? null : given_text(user_id)}};
+}
+
+static void write_after(struct fixture *f, struct operation operation, uint64_t delay_ms)
+{
+    add(f,
+        &(struct command){
+            .ns = slice_of_string("default"), .n_operations = 1, .operations = &operation},
+        delay_ms);
+}
+
+static void expect_conflicts(const struct fixture *f, const char *expected)
+{
+    struct buffer text = BUFFER_EMPTY;
+    size_t n;
+    struct transfer_conflict *conflicts = transfer_list_conflicts(&f->later, &n);
+
+    for (size_t i = 0; i < n; i++) {
+        buffer_append_slice(&text, conflicts[i].transfer.session_id);
+        buffer_append_string(&text,
+                             conflicts[i].effect == TRANSFER_DELETED ? " deleted; " : " kept; ");
+    }
+    expect_text(buffer_slice(&text), expected);
+    buffer_close(&text);
+    free(conflicts);
+}
+
+static void a_transfer_conflicts_if_either_user_is_erased(void **state)
+{
+    struct fixture *f = *state;
+
+    before(f, session(OPERATION_SESSION_PUT, "a", "guest"));
+    before(f, session(OPERATION_SESSION_PUT, "b", "guest"));
+    before(f, session(OPERATION_SESSION_PUT, "c", "ann"));
+    before(f, session(OPERATION_SESSION_PUT, "d", NULL));
+    write_after(f, session(OPERATION_SESSION_PUT, "d", "bob"), 2);
+    write_after(f, session(OPERATION_SESSION_PATCH, "a", "ann"), 2);
+    write_after(f, session(OPERATION_SESSION_PATCH, "b", NULL), 2);
+    write_after(f, session(OPERATION_SESSION_PATCH, "c", "bob"), 2);
+    write_after(f, session(OPERATION_SESSION_PATCH, "a", "bob"), 2);
+    erase_after(f, "bob", 1);
+    erase_after(f, "bob", 2);
+    erase_after(f, "guest", 3);
+    expect_conflicts(f, "a deleted; b deleted; c kept; d kept; ");
+}
+
+static void other_writes_of_a_user_id_do_not_conflict(void **state)
+{
+    struct fixture *f = *state;
+    struct operation creation = session(OPERATION_SESSION_PUT, "a", "bob");
+
+    creation.preconditions.if_none_match.kind = CONDITION_ANY;
+    before(f, session(OPERATION_SESSION_PUT, "a", "guest"));
+    before(f, session(OPERATION_SESSION_PUT, "b", "ann"));
+    write_after(f, creation, 1);
+    write_after(f, session(OPERATION_SESSION_PATCH, "a", "guest"), 1);
+    write_after(f, session(OPERATION_SESSION_PATCH, "newer", "guest"), 1);
+    assert_int_equal(f->later.transfers.size, 0);
+    erase_after(f, "guest", 2);
+    write_after(f, session(OPERATION_SESSION_PATCH, "b", "guest"), 3);
+    expect_conflicts(f, "");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -461,6 +625,13 @@ int main(void)
         TEST(one_more_byte_begins_another_entry),
         TEST(a_read_only_namespace_is_closed_within_the_limit),
         TEST(a_read_only_namespace_is_opened_in_each_entry),
+        TEST(erasures_have_the_time_of_the_last_and_revocations_that_of_the_state),
+        TEST(an_erasure_is_no_later_than_the_clock),
+        TEST(an_erasure_is_no_earlier_than_the_state),
+        TEST(a_retry_counts_only_once_its_response_has_expired),
+        TEST(a_retried_deletion_spares_the_new_token),
+        TEST(a_transfer_conflicts_if_either_user_is_erased),
+        TEST(other_writes_of_a_user_id_do_not_conflict),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
