@@ -187,6 +187,13 @@ static void begin_section(struct reading *reading, struct slice line)
     reading->is_inside = slice_equals_string(name, reading->profile);
 }
 
+/* The AWS command line ignores the case of a setting's name, but not that of a profile's. */
+static bool is_named(struct slice name, const char *wanted)
+{
+    return name.size == strlen(wanted) &&
+           strncasecmp((const char *)name.data, wanted, name.size) == 0;
+}
+
 static void take_setting(struct reading *reading, struct slice line)
 {
     const uint8_t *equals = memchr(line.data, '=', line.size);
@@ -195,11 +202,11 @@ static void take_setting(struct reading *reading, struct slice line)
     struct slice value;
     char **place;
 
-    if (slice_equals_string(name, "aws_access_key_id")) {
+    if (is_named(name, "aws_access_key_id")) {
         place = &reading->key.access_key;
-    } else if (slice_equals_string(name, "aws_secret_access_key")) {
+    } else if (is_named(name, "aws_secret_access_key")) {
         place = &reading->key.secret_key;
-    } else if (slice_equals_string(name, "aws_session_token")) {
+    } else if (is_named(name, "aws_session_token")) {
         place = &reading->key.token;
     } else {
         return; /* There are many others, which are not ours. */

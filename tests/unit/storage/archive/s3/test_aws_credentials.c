@@ -175,6 +175,19 @@ static void the_shared_file_has_profiles(void **state)
     assert_told(f, "the file has no keys for profile \"empty\"");
 }
 
+static void names_in_the_shared_file_may_have_any_case(void **state)
+{
+    struct fixture *f = *state;
+
+    write_file(f, "[default]\nAWS_ACCESS_KEY_ID=AkMixed\nAws_Secret_Access_Key=hush\n"
+                  "AWS_SESSION_TOKEN=hush-token\nAWS_SESSION_TOKEN_EXPIRES=never\n");
+    (void)setenv("AWS_SHARED_CREDENTIALS_FILE", f->path, 1);
+    assert_int_equal(get(f, 0), STATUS_OK);
+    assert_string_equal(f->key->access_key, "AkMixed");
+    assert_string_equal(f->key->secret_key, "hush");
+    assert_string_equal(f->key->token, "hush-token");
+}
+
 static void a_shared_file_that_is_wrong_is_told_by_its_name(void **state)
 {
     struct fixture *f = *state;
@@ -487,6 +500,7 @@ int main(void)
         TEST(the_environment_comes_first),
         TEST(keys_that_would_break_a_field_are_refused),
         TEST(the_shared_file_has_profiles),
+        TEST(names_in_the_shared_file_may_have_any_case),
         TEST(a_shared_file_that_is_wrong_is_told_by_its_name),
         TEST(who_has_no_keys_is_told_where_they_are_looked_for),
         TEST(a_container_asks_with_its_token_and_renews_before_the_end),
