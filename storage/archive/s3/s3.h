@@ -9,7 +9,8 @@
  *                                  true with an endpoint, and for a bucket with a dot in its name
  *   object-lock=governance|compliance
  *   retain-days=N                  both: each object is held for N days; the bucket must have
- *                                  object lock. Removing needs s3:DeleteObjectVersion then
+ *                                  object lock. Creating then needs s3:PutObjectRetention, and
+ *                                  removing s3:DeleteObjectVersion
  *
  *   s3://archive/prod?region=eu-central-1
  *   s3://archive?endpoint=https://rgw.example.net:7480

@@ -14,12 +14,22 @@ def _error(status, code):
     return status, {}, f"<Error><Code>{code}</Code></Error>".encode()
 
 
+def _actions_of(method, name, url, headers):
+    if method == "PUT":
+        is_locked = "x-amz-object-lock-mode" in headers
+        return {"s3:PutObject", "s3:PutObjectRetention"} if is_locked else {"s3:PutObject"}
+    if method == "DELETE":
+        return {"s3:DeleteObjectVersion" if "versionId=" in url.query else "s3:DeleteObject"}
+    return {"s3:GetObject" if name else "s3:ListBucket"}
+
+
 class Bucket:
     def __init__(self):
         self.objects = {}  # The contents and the metadata.
         self.names = []  # Sorted.
         self.counts = collections.defaultdict(collections.Counter)
         self.listing_delay_s = 0
+        self.actions = set()  # What a policy must allow for the requests so far.
         self._locked = set()
 
     async def start(self, run):
@@ -58,6 +68,7 @@ class Bucket:
         counts = self.counts[re.search(r"Credential=(\w+)", headers["authorization"])[1]]
         name = unquote(url.path)[len("/backup/") :]
         counts[method if name else "LIST"] += 1
+        self.actions |= _actions_of(method, name, url, headers)
         if not name:
             await asyncio.sleep(self.listing_delay_s)
             return self._list(dict(parse_qsl(url.query)), counts)
