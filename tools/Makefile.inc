@@ -110,6 +110,7 @@ libtools_a_SOURCES = \
 	tools/client/cli_table.c tools/client/cli_table.h \
 	tools/client/cli_text.c tools/client/cli_text.h \
 	tools/client/endpoint.h \
+	tools/client/environment.c tools/client/environment.h \
 	tools/client/interruption.c tools/client/interruption.h \
 	tools/client/node_socket.c tools/client/node_socket.h \
 	tools/client/output_file.c tools/client/output_file.h \

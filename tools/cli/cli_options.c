@@ -10,11 +10,11 @@
 #include <strings.h>
 
 #include "base/core/limits.h"
-#include "base/os/saved_text.h"
 #include "base/os/usage.h"
 #include "base/text/flags.h"
 #include "base/text/quantity.h"
 #include "base/text/suggestion.h"
+#include "tools/client/environment.h"
 
 #define DEFAULT_TIMEOUT_MS 15000
 #define MAX_TIMEOUT_MS     86400000
@@ -510,7 +510,7 @@ static enum status use_socket(struct cli_options *options, const char *directory
 
 static enum status set_endpoints(struct cli_options *options, struct error *error)
 {
-    const char *variable = getenv("HOLDFAST_ENDPOINTS");
+    const char *variable = environment_get(ENVIRONMENT_ENDPOINTS);
     enum status status = STATUS_OK;
 
     if (options->command->target == CLI_TARGET_DIRECTORY) {
@@ -565,18 +565,13 @@ static enum status set_authorization(struct cli_options *options, struct error *
 /* Restores size their buffers as a node does. */
 static enum status set_memory_limit(struct error *error)
 {
-    const char *text = getenv("HOLDFAST_MEMORY_LIMIT");
+    const char *text = environment_get(ENVIRONMENT_MEMORY_LIMIT);
     uint64_t bytes = 0;
-    char *unquoted;
-    enum status status;
 
-    if (text == NULL || text[0] == '\0') {
+    if (text == NULL) {
         return STATUS_OK;
     }
-    unquoted = saved_text_unquote(text);
-    status = quantity_parse_size(unquoted, &bytes);
-    free(unquoted);
-    if (status != STATUS_OK) {
+    if (quantity_parse_size(text, &bytes) != STATUS_OK) {
         return error_set(error, STATUS_INVALID, "HOLDFAST_MEMORY_LIMIT must be " QUANTITY_SIZES);
     }
     usage_configure_memory_limit(bytes);
@@ -585,13 +580,13 @@ static enum status set_memory_limit(struct error *error)
 
 static enum status set_defaults(struct cli_options *options, struct error *error)
 {
-    const char *ns = getenv("HOLDFAST_NAMESPACE");
+    const char *ns = environment_get(ENVIRONMENT_NAMESPACE);
     enum status status;
 
     options->as_json =
         cli_given(options, CLI_OUTPUT) && strcmp(options->values[CLI_OUTPUT], "json") == 0;
     options->ns = cli_given(options, CLI_NAMESPACE) ? options->values[CLI_NAMESPACE]
-                  : ns != NULL && ns[0] != '\0'     ? ns
+                  : ns != NULL                      ? ns
                                                     : "default";
     status = set_memory_limit(error);
     status = status == STATUS_OK ? set_endpoints(options, error) : status;

@@ -1,7 +1,6 @@
 #include "tools/client/authorization.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
@@ -9,6 +8,7 @@
 #include "base/net/authority_file.h"
 #include "base/os/saved_text.h"
 #include "base/text/hex.h"
+#include "tools/client/environment.h"
 
 #define VARIABLE     "HOLDFAST_TOKEN"
 #define MAX_FILE     65536u
@@ -54,16 +54,9 @@ static void warn_of_readers(const char *path)
 
 static enum status take_variable(char value[AUTHORIZATION_BYTES], struct error *error)
 {
-    const char *given = getenv(VARIABLE);
-    enum status status = STATUS_OK;
+    const char *token = environment_get(ENVIRONMENT_TOKEN);
 
-    if (given != NULL && given[0] != '\0') {
-        char *text = saved_text_unquote(given);
-
-        status = take(slice_of_string(text), VARIABLE, value, error);
-        free(text);
-    }
-    return status;
+    return token == NULL ? STATUS_OK : take(slice_of_string(token), VARIABLE, value, error);
 }
 
 enum status authorization_read(const char *path, char value[AUTHORIZATION_BYTES],

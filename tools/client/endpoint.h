@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/net/address.h"
-#include "base/os/saved_text.h"
+#include "tools/client/environment.h"
 
 #define ENDPOINT_DEFAULT "http://127.0.0.1:7080"
 #define ENDPOINTS_MAX    32
@@ -49,18 +49,11 @@ static inline void endpoints_secure(struct endpoints *endpoints, size_t first)
 MUST_USE static inline enum status endpoints_add_default(struct endpoints *endpoints,
                                                          struct error *error)
 {
-    static const char *const variables[] = {"HOLDFAST_ENDPOINTS", "HOLDFAST_ENDPOINT"};
+    const char *list = environment_get(ENVIRONMENT_ENDPOINTS);
 
-    for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++) {
-        const char *text = getenv(variables[i]);
-
-        if (text != NULL && text[0] != '\0') {
-            char *list = saved_text_unquote(text);
-            enum status status = endpoints_add(endpoints, list, error);
-
-            free(list);
-            return status;
-        }
+    list = list != NULL ? list : environment_get(ENVIRONMENT_ENDPOINT);
+    if (list != NULL) {
+        return endpoints_add(endpoints, list, error);
     }
     endpoints->is_default = true;
     return endpoints_add(endpoints, strchr(ENDPOINT_DEFAULT, '/') + 2, error);
@@ -71,7 +64,7 @@ MUST_USE static inline enum status endpoints_add_default(struct endpoints *endpo
 MUST_USE static inline enum status endpoints_trust(struct endpoints *endpoints, const char *flag,
                                                    struct error *error)
 {
-    const char *ca = flag != NULL ? flag : getenv("HOLDFAST_CA");
+    const char *ca = flag != NULL ? flag : environment_get(ENVIRONMENT_CA);
 
     if (ca == NULL || ca[0] == '\0') {
         return STATUS_OK;

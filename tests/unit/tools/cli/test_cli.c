@@ -154,6 +154,51 @@ static void who_gives_a_certificate_wants_encryption(void **state)
     assert_url(f, 0, "http://n1:7080");
 }
 
+#define TOKEN TOKEN_PREFIX "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+
+static void set_variables(const char *before, bool has_value, const char *after)
+{
+    static const char *const usual[][2] = {
+        {"HOLDFAST_CA", "my ca.pem"},
+        {"HOLDFAST_ENDPOINTS", "n1"},
+        {"HOLDFAST_MEMORY_LIMIT", "0"},
+        {"HOLDFAST_NAMESPACE", "shop"},
+        {"HOLDFAST_TOKEN", TOKEN},
+    };
+    char value[128];
+
+    for (size_t i = 0; i < sizeof usual / sizeof usual[0]; i++) {
+        (void)snprintf(value, sizeof value, "%s%s%s", before, has_value ? usual[i][1] : "", after);
+        assert_int_equal(setenv(usual[i][0], value, 1), 0);
+    }
+}
+
+static void variables_lose_the_quotes_and_white_space_of_an_env_file(void **state)
+{
+    static const char *const forms[][2] = {
+        {"\"", "\""}, {"'", "'"}, {"", "\r"}, {" ", " "}, {"\t\"", "\" \r\n"}, {"", ""}};
+    struct fixture *f = *state;
+
+    for (size_t i = 0; i < sizeof forms / sizeof forms[0]; i++) {
+        set_variables(forms[i][0], true, forms[i][1]);
+        assert_int_equal(parse(f, "get", "key", NULL), STATUS_OK);
+        assert_url(f, 0, "https://n1:7080");
+        assert_string_equal(f->options.endpoints.ca_file, "my ca.pem");
+        assert_string_equal(f->options.ns, "shop");
+        assert_string_equal(f->options.endpoints.authorization, "Bearer " TOKEN);
+
+        set_variables(forms[i][0], false, forms[i][1]);
+        assert_int_equal(parse(f, "get", "key", NULL), STATUS_OK);
+        assert_true(f->options.endpoints.is_default);
+        assert_null(f->options.endpoints.ca_file);
+        assert_string_equal(f->options.ns, "default");
+        assert_null(f->options.endpoints.authorization);
+    }
+    assert_int_equal(setenv("HOLDFAST_ENDPOINTS", "\"/nowhere/holdfast\"\r", 1), 0);
+    assert_int_equal(parse(f, "status", NULL), STATUS_INVALID);
+    assert_non_null(strstr(f->error.text, "/nowhere/holdfast/api.sock"));
+}
+
 static void a_task_without_a_payload_may_have_an_id(void **state)
 {
     struct fixture *f = *state;
@@ -580,6 +625,7 @@ int main(void)
         TEST(two_words_name_a_session_command),
         TEST(endpoints_come_from_the_flag_then_the_variable_then_the_default),
         TEST(who_gives_a_certificate_wants_encryption),
+        TEST(variables_lose_the_quotes_and_white_space_of_an_env_file),
         TEST(a_task_without_a_payload_may_have_an_id),
         TEST(mistakes_are_told),
         TEST(help_is_found_from_everywhere),
