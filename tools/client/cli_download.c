@@ -7,7 +7,8 @@
  * the download starts over at fallback_path.
  *
  * What can go wrong: an error status ends the download, unless another attempt may cure it. So does
- * a standstill, but with waits_while_alive only once every endpoint has had its turn. */
+ * a standstill. With waits_while_alive, a standstill or the loss of a node that was writing the
+ * file ends it only once every endpoint has had its turn. */
 #include "tools/client/cli_download.h"
 #include "tools/client/authorization.h"
 
@@ -266,8 +267,15 @@ static void pause_before_next(const struct arrival *arrival, unsigned n_in_vain)
     clock_sleep_ms(wait_ms < MAX_PAUSE_MS ? wait_ms : MAX_PAUSE_MS);
 }
 
-/* Has nothing come for so long that nothing will? A node that made the snapshot for minutes, and
- * was lost then, is no reason to give up: the others have not been asked yet. */
+/* True if an attempt failed after so long that the node must have been writing the file. That time
+ * says nothing about the other nodes. A proxy reports such a loss with a status. */
+static bool was_node_lost(const struct arrival *arrival, enum status status, uint64_t took_ms)
+{
+    return !arrival->has_begun && took_ms > arrival->download->refused_ms / 2 &&
+           (status != STATUS_OK || retry_is_passing(arrival->answer.status));
+}
+
+/* Has nothing come for so long that nothing will? */
 static bool is_in_vain(const struct arrival *arrival, uint64_t failing_since_ms)
 {
     const struct download *download = arrival->download;
@@ -313,10 +321,11 @@ static enum cli_exit run(struct arrival *arrival)
     struct error refusal = {0}; /* What a node said last. */
     unsigned in_vain = 0; /* Attempts since something came. */
     size_t endpoint = 0;
-    size_t n_standstills = 0;
+    size_t n_lost = 0; /* Nodes that froze, or failed while they wrote the file. */
 
     for (;;) {
         const struct address *node = &endpoints->list[endpoint];
+        const uint64_t began_ms = clock_ms();
         enum status status = attempt(arrival, node);
         enum cli_exit code;
         bool is_last;
@@ -343,9 +352,9 @@ static enum cli_exit run(struct arrival *arrival)
             in_vain = 0;
             continue;
         }
-        if (status == STATUS_CANCELED && download->waits_while_alive &&
-            ++n_standstills < endpoints->count) {
-            is_last = false; /* That node is frozen, but the cluster may work without it. */
+        if ((status == STATUS_CANCELED || was_node_lost(arrival, status, clock_ms() - began_ms)) &&
+            download->waits_while_alive && ++n_lost < endpoints->count) {
+            is_last = false; /* The cluster may work without that node. */
             in_vain = 0;
             arrival->progress_ms = clock_ms();
         }

@@ -24,7 +24,7 @@ struct download {
     uint64_t refused_ms;    /* How long to go on when no node gives anything. */
     /* Each first_byte_ms, ask the node's /livez, and keep waiting if it answers 200. A node sends
      * nothing while it writes the file, which takes hours for a large state. After a
-     * standstill, go on to the next endpoint. */
+     * standstill, or if the node fails meanwhile, go on to the next endpoint. */
     bool waits_while_alive;
     /* @of is 0 as long as it is not known. May be NULL. */
     void (*on_progress)(void *data, uint64_t done, uint64_t of);

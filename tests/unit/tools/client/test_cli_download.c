@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "base/os/clock.h"
 #include "tests/lib/api/stub_server.h"
 #include "tests/lib/base/patience.h"
 #include "tests/lib/base/scratch.h"
@@ -21,7 +22,8 @@
 #define TAG_B "ETag: \"b\"\r\n"
 
 struct fixture {
-    struct stub_server *servers[2];
+    struct stub_server *servers[4];
+    struct stub_step script[2];
     unsigned n_servers;
     struct endpoints endpoints;
     struct download download;
@@ -29,6 +31,8 @@ struct fixture {
     unsigned progress;
     unsigned retries;
     uint64_t frozen_at_bytes;
+    uint64_t attempt_ms;
+    unsigned n_delayed;
     struct buffer taken;
 };
 
@@ -380,6 +384,85 @@ static void nodes_without_a_leader_are_asked_for_a_while_only(void **state)
     assert_true(f->retries > 0);
 }
 
+/* --- Nodes that are lost while they write the file --- */
+
+static void delay_attempt(void *data, uint64_t done, uint64_t of)
+{
+    struct fixture *f = data;
+
+    (void)done;
+    (void)of;
+    if (f->n_delayed < f->download.attempts) {
+        f->n_delayed++;
+        clock_sleep_ms(f->attempt_ms);
+    }
+}
+
+/* Each attempt takes @attempt_ms of a stopped clock. Three of the four nodes, or all, do @step. */
+static enum cli_exit run_slowly(struct fixture *f, uint64_t attempt_ms, struct stub_step step,
+                                bool has_healthy_node)
+{
+    static const struct stub_step whole[] = {{STUB_ANSWER, 200, TAG_A, "whole"}, STUB_LAST};
+    enum cli_exit code;
+
+    f->script[0] = step;
+    f->script[1] = (struct stub_step)STUB_LAST;
+    for (unsigned i = 0; i < 3; i++) {
+        serve(f, f->script);
+    }
+    serve(f, has_healthy_node ? whole : f->script);
+    f->attempt_ms = attempt_ms;
+    f->download.refused_ms = 15000;
+    f->download.waits_while_alive = true;
+    f->download.on_progress = delay_attempt;
+    f->download.data = f;
+    stopped_clock_begin(0);
+    code = run(f);
+    stopped_clock_end();
+    return code;
+}
+
+static void the_time_in_which_a_lost_node_worked_does_not_count(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(run_slowly(f, 7501, (struct stub_step){.conduct = STUB_CLOSE}, true), CLI_OK);
+    assert_file(f, "whole");
+}
+
+static void the_time_of_a_shorter_attempt_counts(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(run_slowly(f, 7500, (struct stub_step){.conduct = STUB_CLOSE}, true),
+                     CLI_UNAVAILABLE);
+}
+
+static void a_proxy_may_report_the_loss(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(run_slowly(f, 20000, (struct stub_step){.status = 502}, true), CLI_OK);
+    assert_file(f, "whole");
+}
+
+static void a_late_refusal_is_the_end(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(run_slowly(f, 20000, (struct stub_step){.status = 403}, true), CLI_FAILURE);
+    assert_int_equal(f->download.attempts, 1);
+}
+
+static void the_download_fails_when_every_request_is_cut(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(run_slowly(f, 16000, (struct stub_step){.conduct = STUB_CLOSE}, false),
+                     CLI_UNAVAILABLE);
+    assert_int_equal(f->download.attempts, 5);
+}
+
 /* --- A full backup in place of a snapshot --- */
 
 #define LOCATION "Content-Location: /v1/archives/n1:0-7-ab/content\r\n"
@@ -494,6 +577,13 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_stream_gets_each_byte_once, setup, teardown),
         cmocka_unit_test_setup_teardown(a_stream_cannot_begin_again, setup, teardown),
         cmocka_unit_test_setup_teardown(nodes_without_a_leader_are_asked_for_a_while_only, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(the_time_in_which_a_lost_node_worked_does_not_count, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(the_time_of_a_shorter_attempt_counts, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_proxy_may_report_the_loss, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_late_refusal_is_the_end, setup, teardown),
+        cmocka_unit_test_setup_teardown(the_download_fails_when_every_request_is_cut, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(a_backup_is_resumed_at_its_location_after_five_refusals,
                                         setup, teardown),
