@@ -150,7 +150,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: The archive of {{ $labels.instance }} has room for only {{ $value | humanizeDuration }} of backups.
+          summary: The archive of {{ $labels.instance }} has room for all full backups of only {{ $value | humanizeDuration }}.
           runbook_url: docs/runbooks.md#holdfastarchiveretentionshort
 
       - alert: HoldfastArchiveRetentionLowered

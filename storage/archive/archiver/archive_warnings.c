@@ -39,6 +39,7 @@ static bool find_space(const struct archiver_status *statuses, size_t n, char *t
 static bool find_retention(const struct archiver_status *statuses, size_t n, char *text)
 {
     const struct archiver_status *best = NULL;
+    unsigned long long reach_days;
 
     for (size_t i = 0; i < n; i++) {
         if (best == NULL || statuses[i].forecast.retention_ms > best->forecast.retention_ms) {
@@ -48,11 +49,15 @@ static bool find_retention(const struct archiver_status *statuses, size_t n, cha
     if (best == NULL || best->forecast.retention_ms >= best->forecast.retention_target_ms) {
         return false;
     }
+    reach_days = best->forecast.reach_ms / RETENTION_DAY_MS;
     (void)snprintf(text, ARCHIVE_WARNING_BYTES,
-                   "the archive %s has room for only %llu of the %llu days of "
-                   "--archive-retention: %s, or add a repository to --archive",
-                   best->url, best->forecast.retention_ms / RETENTION_DAY_MS,
-                   best->forecast.retention_target_ms / RETENTION_DAY_MS,
+                   "the archive %s has room for %s full backups of only %llu of the %llu days of "
+                   "--archive-retention, and now reaches back %llu day%s: %s, or add a repository "
+                   "to --archive",
+                   best->url, best->forecast.full_ms == RETENTION_DAY_MS ? "daily" : "the",
+                   best->forecast.retention_ms / RETENTION_DAY_MS,
+                   best->forecast.retention_target_ms / RETENTION_DAY_MS, reach_days,
+                   reach_days == 1 ? "" : "s",
                    best->forecast.is_capped ? "raise --archive-local-space" : "enlarge its disk");
     return true;
 }

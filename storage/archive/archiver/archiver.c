@@ -357,6 +357,7 @@ static enum status start(struct archiver *archiver, struct error *error)
     archiver->status.forecast =
         (struct archiver_forecast){.retention_ms = archiver->options.retention.deltas_ms,
                                    .retention_target_ms = archiver->options.retention.deltas_ms,
+                                   .full_ms = archiver->options.schedule.full_ms,
                                    .restore_target_ms = archiver->options.restore_target_ms};
     archiver->status.retention.applied_ms = archiver->options.retention.deltas_ms;
     archiver_count_catalog(archiver);

@@ -38,20 +38,6 @@ static const struct catalog_full *newest_whole(const struct catalog *catalog)
     return NULL;
 }
 
-/* The first full without it has to become so old that no other is needed, and the next pruning
- * removes those. For a large state, that full may have to wait for a restore and an export. */
-static uint64_t forgets_after_ms(const struct archiver *archiver)
-{
-    const struct archiver_options *options = &archiver->options;
-    const struct retention_policy *retention = &options->retention;
-    uint64_t kept_ms =
-        retention->deltas_ms > retention->fulls_ms ? retention->deltas_ms : retention->fulls_ms;
-
-    kept_ms = archiver->marks.kept_ms > kept_ms ? archiver->marks.kept_ms : kept_ms;
-    return options->schedule.full_ms + kept_ms + retention->grace_ms + options->schedule.prune_ms +
-           (archiver->is_large ? 2 * archiver->status.restore_ms : 0);
-}
-
 /* With the lock held. */
 void archiver_count_catalog(struct archiver *archiver)
 {
@@ -71,7 +57,8 @@ void archiver_count_catalog(struct archiver *archiver)
     status->last_full = newest == NULL ? (struct catalog_full){.index = 0} : *newest;
     archiver->restore = forecast_restore(catalog, archiver->replay_bytes, archiver->is_large);
     status->restore_ms = archiver->restore.import_ms + archiver->restore.replay_ms;
-    status->forgets_after_ms = forgets_after_ms(archiver);
+    status->forgets_after_ms =
+        archiver_expiry_ms(archiver, archiver->marks.kept_ms) + archiver->options.schedule.prune_ms;
     status->is_overdue = kept + 1 < catalog->n_fulls &&
                          archiver_later(catalog->fulls[kept].time_ms, status->forgets_after_ms) <
                              retention_last_time_ms(catalog);

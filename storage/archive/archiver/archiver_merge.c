@@ -128,7 +128,7 @@ static void add_merged(struct archiver *archiver, const struct delta_facts *fact
     archiver_unlock(archiver);
 }
 
-/* One delta alone stays as it is. */
+/* One delta alone stays as it is, unless thinning needs the proof that it is complete. */
 static enum status finish(struct archiver *archiver, struct error *error)
 {
     struct delta_facts facts = *merge_facts(archiver->merge);
@@ -137,7 +137,7 @@ static enum status finish(struct archiver *archiver, struct error *error)
     uint64_t bytes = 0;
     enum status status = STATUS_OK;
 
-    if (n > 1) {
+    if (n > 1 || (n == 1 && archiver_may_thin(archiver))) {
         status = merge_create(archiver->merge, now_ms, &bytes, error);
         if (status == STATUS_OK || status == STATUS_EXISTS) {
             status = STATUS_OK;

@@ -29,6 +29,19 @@ static uint64_t at_least_days(uint64_t ms, unsigned days)
     return ms > days * RETENTION_DAY_MS ? ms : days * RETENTION_DAY_MS;
 }
 
+/* The first full backup without the erased data has to become so old that no earlier one is needed.
+ * For a large state, that backup may have to wait for a restore and an export. */
+uint64_t archiver_expiry_ms(const struct archiver *archiver, uint64_t retention_ms)
+{
+    const struct retention_policy *setting = &archiver->options.retention;
+    uint64_t kept_ms =
+        setting->deltas_ms > setting->fulls_ms ? setting->deltas_ms : setting->fulls_ms;
+
+    kept_ms = retention_ms > kept_ms ? retention_ms : kept_ms;
+    return archiver->options.schedule.full_ms + kept_ms + setting->grace_ms +
+           (archiver->is_large ? 2 * archiver->status.restore_ms : 0);
+}
+
 struct retention_policy archiver_policy(const struct archiver *archiver)
 {
     const struct retention_delay delay = delay_at(archiver, archiver_time_ms(archiver));
@@ -37,6 +50,9 @@ struct retention_policy archiver_policy(const struct archiver *archiver)
     if (delay.until_ms != 0 && !archiver->marks.skips_delay) {
         policy.deltas_ms = at_least_days(policy.deltas_ms, delay.days);
         policy.fulls_ms = at_least_days(policy.fulls_ms, delay.days);
+    }
+    if (archiver_may_thin(archiver)) {
+        policy.expiry_ms = archiver_expiry_ms(archiver, policy.deltas_ms);
     }
     return policy;
 }

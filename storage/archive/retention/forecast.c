@@ -150,6 +150,18 @@ uint64_t forecast_retention_ms(const struct catalog *catalog, const struct forec
                : at_most((double)(plan->capacity_bytes - fixed_bytes) / rate, plan->wanted_ms);
 }
 
+uint64_t forecast_reach_ms(const struct catalog *catalog, uint64_t now_ms)
+{
+    for (size_t i = 0; i < catalog->n_fulls; i++) {
+        const struct catalog_full *full = &catalog->fulls[i];
+
+        if (full->is_whole && !full->is_pinned) {
+            return now_ms > full->time_ms ? now_ms - full->time_ms : 0;
+        }
+    }
+    return 0;
+}
+
 uint64_t forecast_auto_bytes(uint64_t used_bytes, uint64_t spare_bytes)
 {
     const uint64_t least_bytes = 10ull << 30;

@@ -36,8 +36,12 @@ struct forecast_plan {
     uint64_t now_ms;    /* The current cluster time. */
 };
 
-/* Estimate how far back restores can reach at the current write rate. At most plan->wanted_ms. */
+/* Estimate the period for which all backups fit at the current write rate, without thinning. At
+ * most plan->wanted_ms. */
 uint64_t forecast_retention_ms(const struct catalog *catalog, const struct forecast_plan *plan);
+
+/* How far back restores reach now: the age of the oldest whole full backup that is not pinned. */
+uint64_t forecast_reach_ms(const struct catalog *catalog, uint64_t now_ms);
 
 /* As a limit on a repository's size, this stands for forecast_auto_bytes(). */
 #define FORECAST_AUTO_BYTES UINT64_MAX

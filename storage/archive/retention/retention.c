@@ -89,16 +89,160 @@ static void drop_twice(const struct catalog *catalog, uint64_t then_ms, uint64_t
     }
 }
 
-/* Full by full, the oldest first, with the deltas that led from it to the next one. */
-static void keep_in_bounds(const struct catalog *catalog, uint64_t max_bytes, size_t kept,
-                           struct retention_plan *plan)
+/* Remove everything before full @end, except pinned fulls. */
+static void drop_before(const struct catalog *catalog, size_t end, struct retention_plan *plan)
 {
-    drop_twice(catalog, UINT64_MAX, max_bytes, plan);
-    for (size_t i = 0; i < kept && catalog->bytes - plan->bytes > max_bytes; i++) {
+    for (size_t i = 0; i < end; i++) {
         drop_full(catalog, i, plan);
-        drop_up_to(catalog, catalog->fulls[i + 1].index, plan);
+    }
+    drop_up_to(catalog, catalog->fulls[end].index, plan);
+}
+
+/* The first whole full from @i on; n_fulls if there is none. */
+static size_t next_whole(const struct catalog *catalog, size_t i)
+{
+    while (i < catalog->n_fulls && !catalog->fulls[i].is_whole) {
+        i++;
+    }
+    return i;
+}
+
+/* --- Thinning: removing fulls from between others --- */
+
+/* The longest time between two fulls that thinning may leave. */
+static uint64_t longest_span_ms(const struct retention_policy *policy)
+{
+    const uint64_t most_ms = RETENTION_DAYS * RETENTION_DAY_MS;
+
+    return (policy->deltas_ms < most_ms ? policy->deltas_ms : most_ms) / 4;
+}
+
+static bool are_close(const struct catalog_full *from, const struct catalog_full *to,
+                      const struct retention_policy *policy)
+{
+    return age_ms(from, to->time_ms) <= longest_span_ms(policy);
+}
+
+static bool is_verified(const struct catalog_full *full)
+{
+    return full->is_whole && full->verified.when_ms != 0;
+}
+
+/* True if merged backups that stay hold all entries after @index, up to @end_index. The names of
+ * deltas cannot show this, but a merged backup never spans a gap or an unreadable delta. */
+static bool is_merged_between(const struct catalog *catalog, const struct retention_plan *plan,
+                              uint64_t index, uint64_t end_index)
+{
+    for (size_t i = 0; i < catalog->n_merged && catalog->merged[i].first_index <= index + 1; i++) {
+        if (plan->merged[i] == RETENTION_STAYS && catalog->merged[i].last_index > index) {
+            index = catalog->merged[i].last_index;
+        }
+    }
+    return index >= end_index;
+}
+
+/* True if @from and a bounded replay can replace @full. A verified full must follow @full. */
+static bool can_replace(const struct catalog *catalog, const struct retention_policy *policy,
+                        const struct retention_plan *plan, const struct catalog_full *from,
+                        const struct catalog_full *full)
+{
+    const struct catalog_full *to = full + 1;
+
+    if (policy->in_use_index != 0 && full->index >= policy->in_use_index) {
+        return false;
+    }
+    while (!is_verified(to)) {
+        to++;
+    }
+    return is_verified(from) && are_close(from, to, policy) &&
+           is_merged_between(catalog, plan, from->index, full->index) &&
+           catalog_step_bytes(catalog, from->index, to->index) <= from->bytes / 2;
+}
+
+/* Remove fulls whose points can be restored from an earlier one, the oldest first. The newest two
+ * stay, and so do the newest verified one and those after it. */
+static void thin(const struct catalog *catalog, const struct retention_policy *policy,
+                 uint64_t max_bytes, struct retention_plan *plan)
+{
+    const size_t verified = catalog_newest_verified(catalog);
+    const struct catalog_full *from = NULL;
+
+    if (policy->expiry_ms == 0 || verified == catalog->n_fulls) {
+        return;
+    }
+    for (size_t i = 0;
+         i < verified && i + 2 < catalog->n_fulls && catalog->bytes - plan->bytes > max_bytes;
+         i++) {
+        const struct catalog_full *full = &catalog->fulls[i];
+
+        if (from != NULL && can_replace(catalog, policy, plan, from, full)) {
+            drop_full(catalog, i, plan);
+        }
+        if (full->is_whole && !plan->drops_full[i]) {
+            from = full;
+        }
     }
 }
+
+static void keep_in_bounds(const struct catalog *catalog, const struct retention_policy *policy,
+                           uint64_t max_bytes, size_t kept, struct retention_plan *plan)
+{
+    drop_twice(catalog, UINT64_MAX, max_bytes, plan);
+    thin(catalog, policy, max_bytes, plan);
+    for (size_t i = 1; i <= kept && catalog->bytes - plan->bytes > max_bytes; i++) {
+        if (catalog->fulls[i].is_whole && !plan->drops_full[i]) {
+            drop_before(catalog, i, plan);
+        }
+    }
+}
+
+/* --- Expiry where fulls may have been thinned --- */
+
+/* True if no full before @next, and no parent, is followed by a delta or a merged backup. An
+ * interrupted pruning leaves such deltas behind, because it removes their full first. */
+static bool has_no_base_before(const struct catalog *catalog, size_t next)
+{
+    const uint64_t delta = catalog->n_deltas == 0 ? UINT64_MAX : catalog->deltas[0].first_index;
+    const uint64_t merged = catalog->n_merged == 0 ? UINT64_MAX : catalog->merged[0].first_index;
+    const uint64_t first_index = delta < merged ? delta : merged;
+
+    return !catalog->has_damaged_parent &&
+           !(catalog->has_parent && catalog->parent.index + 1 >= first_index) &&
+           !(next > 0 && catalog->fulls[next - 1].index + 1 >= first_index);
+}
+
+/* True if deltas before @to may have reached expiry_ms. Their time is not in the catalog, but it is
+ * at most one span before that of @to, or of their merged backup. */
+static bool may_have_expired(const struct catalog *catalog, const struct retention_policy *policy,
+                             const struct catalog_full *to, uint64_t now_ms)
+{
+    const uint64_t merged_ms = catalog->n_merged == 0 ? UINT64_MAX : catalog->merged[0].created_ms;
+    const uint64_t known_ms = merged_ms < to->time_ms ? merged_ms : to->time_ms;
+
+    return now_ms + longest_span_ms(policy) >= known_ms + policy->expiry_ms;
+}
+
+/* Remove @anchor and its deltas at expiry_ms, although they still have points of the retention. The
+ * age counts from created_ms: the time_ms of an idle cluster's full is that of its last write. */
+static void expire(const struct catalog *catalog, const struct retention_policy *policy,
+                   size_t anchor, size_t kept, uint64_t now_ms, struct retention_plan *plan)
+{
+    const struct catalog_full *from = anchor < catalog->n_fulls ? &catalog->fulls[anchor] : NULL;
+    const size_t next = next_whole(catalog, from == NULL ? 0 : anchor + 1);
+    const struct catalog_full *to = &catalog->fulls[next];
+
+    if (policy->expiry_ms == 0 || next > kept) {
+        return;
+    }
+    if (from != NULL && now_ms >= from->created_ms + policy->expiry_ms &&
+        are_close(from, to, policy)) {
+        drop_before(catalog, next, plan);
+    } else if (has_no_base_before(catalog, next) && may_have_expired(catalog, policy, to, now_ms)) {
+        drop_up_to(catalog, to->index, plan);
+    }
+}
+
+/* --- The plan --- */
 
 /* A segment without a manifest is left over from an archiver that ended, if a full that began later
  * is old. */
@@ -186,9 +330,10 @@ void retention_plan(const struct catalog *catalog, const struct retention_policy
             drop_full(catalog, i, plan);
         }
     }
+    expire(catalog, policy, anchor, kept, now_ms, plan);
     if (policy->max_bytes > 0 && policy->max_bytes < catalog->bytes) {
         /* Orphans are on their way in or out: no backup is removed for them. */
-        keep_in_bounds(catalog, policy->max_bytes + catalog->orphan_bytes, kept, plan);
+        keep_in_bounds(catalog, policy, policy->max_bytes + catalog->orphan_bytes, kept, plan);
     }
     if (policy->in_use_index != 0) {
         keep_in_use(catalog, policy->in_use_index, plan);

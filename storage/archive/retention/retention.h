@@ -4,7 +4,11 @@
  *   all deltas behind it.
  * - Fulls are kept for @fulls_ms.
  * - What is in a merged one need not be there twice.
- * - With @max_bytes, what is there twice goes first, and then the oldest, until the rest fits.
+ * - With @max_bytes, what is there twice goes first, until the rest fits. Then, with @expiry_ms,
+ *   fulls are thinned: one is removed if an earlier one and merged backups have all of its points.
+ *   Last, the oldest full goes, with the deltas up to the next one that stays.
+ * - With @expiry_ms, the oldest full and its deltas go at that age, so that thinning keeps no
+ *   erased data longer. This can cost up to a quarter of @deltas_ms, and at most 7.5 days.
  * - A full that is pinned is kept, and, whatever else, the newest whole one with all deltas behind
  *   it; and the newest one that was verified, in the same way.
  *
@@ -20,6 +24,7 @@ struct retention_policy {
     uint64_t fulls_ms;
     uint64_t grace_ms;
     uint64_t max_bytes; /* 0: as much as there is. */
+    uint64_t expiry_ms; /* More than @fulls_ms plus @grace_ms; 0: fulls are never thinned. */
     /* A running restore reads the full at this log index, and all that follows; 0: none does. */
     uint64_t in_use_index;
     bool has_no_writer; /* Nobody can be creating a full, so all orphans are left over. */

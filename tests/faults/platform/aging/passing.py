@@ -32,9 +32,7 @@ class AgingCluster(Cluster):
         with path.open("r+b") as file:
             self._clock = memoryview(mmap.mmap(file.fileno(), 0)).cast("q")
         self.notice_within(100)
-        libraries = build / "tests/lib/faults"
         self._environment = [
-            f"LD_PRELOAD={libraries}/passing_time.so {libraries}/clock_shift.so",
             f"HOLDFAST_TEST_CLOCK={path}",
             "AWS_SECRET_ACCESS_KEY=unchecked",
             "AWS_EC2_METADATA_DISABLED=true",
@@ -52,11 +50,17 @@ class AgingCluster(Cluster):
         self._clock[0] += seconds
         self.run.record(f"it is {text_of(self.now())}")
 
-    def _as(self, name):
-        return ["env", *self._environment, f"AWS_ACCESS_KEY_ID={name}"]
+    def _as(self, name, *libraries):
+        libraries = "passing_time", "clock_shift", *libraries
+        preload = " ".join(f"{self.build}/tests/lib/faults/{each}.so" for each in libraries)
+        return ["env", f"LD_PRELOAD={preload}", *self._environment, f"AWS_ACCESS_KEY_ID={name}"]
 
     def wrapper(self, node):
         return self._as(node.name)
+
+    def deadly_wrapper(self, node, step):
+        """The node is killed before that step, as tests/lib/faults/die_at_step.c counts them."""
+        return [*self._as(node.name, "die_at_step"), f"HOLDFAST_TEST_STEP={step}"]
 
     def cli(self, *words, wrapper=()):
         return super().cli(*words, wrapper=[*wrapper, *self._as("cli")])
@@ -94,13 +98,13 @@ class AgingCluster(Cluster):
 
             await eventually(holds, f"{node.name} has {what}", 0.1)
 
-    async def let_days_pass(self, days):
+    async def let_days_pass(self, days, passed_s=0):
         """Waits for each repository's daily jobs. Returns a revision of the new day."""
         for node in self.nodes:  # One that is a day behind gets a gap in its archive.
             await self.client().get("items/awake", expect=(200, 404), node=node)
         await self.await_archives(lambda *_: True, "finished its jobs")
         since = self.now() + HOUR
-        self.let_pass(days * DAY)
+        self.let_pass(days * DAY - passed_s)
         response = await self.client().put("items/awake", True)
 
         def is_done(repository, fulls):

@@ -8,7 +8,8 @@ from harness import Failure, eventually, require, require_equal
 
 from .passing import DAY, HOUR, seconds_of, text_of
 
-RETENTION_S = 30 * DAY
+RETENTION_DAYS = 30
+THINNED_DAYS = 25  # What a repository with room for eight full backups keeps at least.
 
 
 class Past:
@@ -41,9 +42,13 @@ class Past:
         begin = seconds_of((await self._client.put("items/mark", mark)).json["updated_at"])
         self._periods.append((begin + 1, begin + days * DAY - HOUR, mark, self._user))
 
+    def skip_period(self):
+        """No point of the current period will be restored."""
+        self._periods[-1] = (0, 0, *self._periods[-1][2:])
+
     async def _restore(self, url, seconds):
         """Returns the marks and the users of that time."""
-        directory = self._cluster.directory
+        directory = self._cluster.run.directory
         path = directory / "restored.jsonl"
         source = ["--from", url, "--to-time", text_of(seconds), "--work-dir", directory]
         await self._cluster.command_line("namespace", "export", "default", path, *source)
@@ -53,9 +58,9 @@ class Past:
         marks = [int(row["value_text"]) for row in rows if row.get("key") == "mark"]
         return marks, set(re.findall(r"person-\d+", text))
 
-    async def check_restores(self, url, most):
-        """Restores the oldest promised point, and random ones in at most `most` periods."""
-        random, oldest = self._client.random, self._cluster.now() - RETENTION_S
+    async def check_restores(self, url, most, days=RETENTION_DAYS):
+        """Restores the point of `days` ago, and random later ones in at most `most` periods."""
+        random, oldest = self._client.random, self._cluster.now() - days * DAY
         periods = [(max(b, oldest), end, *rest) for b, end, *rest in self._periods if end > oldest]
         chosen = random.sample(periods, min(most, len(periods)))
         points = [(random.uniform(begin, end), *rest) for begin, end, *rest in chosen]

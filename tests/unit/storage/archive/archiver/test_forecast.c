@@ -98,6 +98,21 @@ static void retention_is_forecast_on_the_first_day(void **state)
     assert_int_equal(days_in(&catalog, 1581 * GB), 29);
 }
 
+static void the_reach_begins_at_the_oldest_whole_backup_that_is_not_pinned(void **state)
+{
+    struct catalog catalog = make_catalog();
+
+    (void)state;
+    fulls[0].time_ms = 100 * DAY;
+    fulls[catalog.n_fulls++] = (struct catalog_full){.time_ms = 107 * DAY, .is_whole = true};
+    assert_int_equal(forecast_reach_ms(&catalog, 110 * DAY), 10 * DAY);
+    assert_int_equal(forecast_reach_ms(&catalog, 99 * DAY), 0);
+    fulls[0].is_pinned = true;
+    assert_int_equal(forecast_reach_ms(&catalog, 110 * DAY), 3 * DAY);
+    fulls[1].is_whole = false;
+    assert_int_equal(forecast_reach_ms(&catalog, 110 * DAY), 0);
+}
+
 static bool warns(enum archive_warning warning, const struct archiver_status statuses[2],
                   const char *words)
 {
@@ -118,6 +133,8 @@ static void each_warning_begins_one_past_its_target(void **state)
          .restore_ms = 900000,
          .forecast = {.retention_ms = 30 * DAY,
                       .retention_target_ms = 30 * DAY,
+                      .full_ms = DAY,
+                      .reach_ms = 28 * DAY - 1,
                       .restore_target_ms = 900000}}};
 
     (void)state;
@@ -128,7 +145,13 @@ static void each_warning_begins_one_past_its_target(void **state)
     statuses[1].forecast.retention_ms--;
     statuses[1].forecast.repository_missing_bytes++;
     assert_true(warns(ARCHIVE_WARNING_RESTORE, statuses, "large would take about 16m"));
-    assert_true(warns(ARCHIVE_WARNING_RETENTION, statuses, "only 29 of the 30 days"));
+    assert_true(warns(ARCHIVE_WARNING_RETENTION, statuses,
+                      "large has room for daily full backups of only 29 of the 30 days of "
+                      "--archive-retention, and now reaches back 27 days: enlarge its disk"));
+    statuses[1].forecast.full_ms = 7 * DAY;
+    statuses[1].forecast.reach_ms = DAY;
+    assert_true(warns(ARCHIVE_WARNING_RETENTION, statuses, "room for the full backups of only"));
+    assert_true(warns(ARCHIVE_WARNING_RETENTION, statuses, "reaches back 1 day: "));
     assert_true(warns(ARCHIVE_WARNING_SPACE, statuses, "1 MiB on the repository's disk"));
     statuses[1].forecast.restore_target_ms = 0;
     assert_false(warns(ARCHIVE_WARNING_RESTORE, statuses, ""));
@@ -164,6 +187,7 @@ int main(void)
         TEST(a_tiny_test_restore_is_not_extrapolated),
         TEST(retention_is_forecast_on_the_first_day),
         TEST(each_warning_begins_one_past_its_target),
+        TEST(the_reach_begins_at_the_oldest_whole_backup_that_is_not_pinned),
         TEST(the_advised_command_quotes_the_url),
         TEST(by_default_an_archive_takes_as_much_as_it_leaves_free),
     };
