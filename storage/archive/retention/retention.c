@@ -189,7 +189,7 @@ static void keep_in_bounds(const struct catalog *catalog, const struct retention
 {
     drop_twice(catalog, UINT64_MAX, max_bytes, plan);
     thin(catalog, policy, max_bytes, plan);
-    for (size_t i = 1; i <= kept && catalog->bytes - plan->bytes > max_bytes; i++) {
+    for (size_t i = 0; i <= kept && catalog->bytes - plan->bytes > max_bytes; i++) {
         if (catalog->fulls[i].is_whole && !plan->drops_full[i]) {
             drop_before(catalog, i, plan);
         }
@@ -222,8 +222,14 @@ static bool may_have_expired(const struct catalog *catalog, const struct retenti
     return now_ms + longest_span_ms(policy) >= known_ms + policy->expiry_ms;
 }
 
-/* Remove @anchor and its deltas at expiry_ms, although they still have points of the retention. The
- * age counts from created_ms: the time_ms of an idle cluster's full is that of its last write. */
+/* When @full last had the current state. For an idle cluster, time_ms is that of the last write. A
+ * full that began before its cluster had a time lacks created_ms. */
+static uint64_t current_ms(const struct catalog_full *full)
+{
+    return full->created_ms > full->time_ms ? full->created_ms : full->time_ms;
+}
+
+/* Remove @anchor and its deltas at expiry_ms, although they still have points of the retention. */
 static void expire(const struct catalog *catalog, const struct retention_policy *policy,
                    size_t anchor, size_t kept, uint64_t now_ms, struct retention_plan *plan)
 {
@@ -234,7 +240,7 @@ static void expire(const struct catalog *catalog, const struct retention_policy 
     if (policy->expiry_ms == 0 || next > kept) {
         return;
     }
-    if (from != NULL && now_ms >= from->created_ms + policy->expiry_ms &&
+    if (from != NULL && now_ms >= current_ms(from) + policy->expiry_ms &&
         are_close(from, to, policy)) {
         drop_before(catalog, next, plan);
     } else if (has_no_base_before(catalog, next) && may_have_expired(catalog, policy, to, now_ms)) {

@@ -108,7 +108,7 @@ static void status_warns_of_a_repository_that_is_too_small(void **state)
                        3600);
     expect_metric_soon(&nodes[1], "holdfast_archive_restore_target_seconds{repository=\"0\"}", 900);
 
-    assert_true(command_line_run(&cli, "-e 127.0.0.1:%u status", nodes[0].api_port));
+    assert_true(command_line_run(&cli, "-e 127.0.0.1:%u status -o json", nodes[0].api_port));
     assert_true(command_line_has(
         &cli, "0 of the 30 days of --archive-retention, and now reaches back 0 days: raise"));
     command_line_close(&cli);

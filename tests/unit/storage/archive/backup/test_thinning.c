@@ -311,6 +311,8 @@ static void a_thinned_week_expires_on_time_although_there_is_room_again(void **s
     assert_int_equal(count_expired_merged(f), 7);
     f->now_ms--;
     assert_fulls(f, "FFFF");
+    f->catalog.fulls[0].created_ms = 1; /* As in the first full of a new cluster. */
+    assert_fulls(f, "FFFF");
     assert_int_equal(count_expired_merged(f), 0);
 }
 
@@ -365,6 +367,21 @@ static void deltas_expire_although_an_interrupted_pruning_has_removed_their_full
     assert_int_equal(count_expired_merged(f), 7);
     f->now_ms--;
     assert_int_equal(count_expired_merged(f), 0);
+}
+
+static void deltas_without_their_full_go_before_another_full_does(void **state)
+{
+    struct fixture *f = *state;
+
+    add_days(f, 4);
+    leave_room_for(f, 2);
+    f->catalog.merged[0].bytes = FULL_BYTES;
+    plan(f);
+    carry_out(f, 1);
+    leave_room_for(f, 3);
+    f->catalog.fulls[0].verified.when_ms = 0;
+    assert_fulls(f, "FFF");
+    assert_int_equal(count_expired_merged(f), 1);
 }
 
 static void a_full_whose_manifest_cannot_be_read_keeps_its_deltas(void **state)
@@ -641,6 +658,7 @@ int main(void)
         TEST(expiry_spares_a_long_span_and_the_newest_verified_full),
         TEST(an_idle_cluster_loses_no_point_of_the_retention),
         TEST(deltas_expire_although_an_interrupted_pruning_has_removed_their_full),
+        TEST(deltas_without_their_full_go_before_another_full_does),
         TEST(a_full_whose_manifest_cannot_be_read_keeps_its_deltas),
         TEST(the_expiry_and_the_promised_date_have_one_allowance_for_a_large_state),
         TEST(the_reach_for_each_room_is_that_of_the_manual),
