@@ -155,7 +155,8 @@ uint64_t forecast_reach_ms(const struct catalog *catalog, uint64_t now_ms)
     for (size_t i = 0; i < catalog->n_fulls; i++) {
         const struct catalog_full *full = &catalog->fulls[i];
 
-        if (full->is_whole && !full->is_pinned) {
+        /* A new cluster's first full backup may precede its first time. */
+        if (full->is_whole && !full->is_pinned && full->time_ms != 0) {
             return now_ms > full->time_ms ? now_ms - full->time_ms : 0;
         }
     }

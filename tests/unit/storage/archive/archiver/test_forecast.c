@@ -103,8 +103,9 @@ static void the_reach_begins_at_the_oldest_whole_backup_that_is_not_pinned(void 
     struct catalog catalog = make_catalog();
 
     (void)state;
-    fulls[0].time_ms = 100 * DAY;
     fulls[catalog.n_fulls++] = (struct catalog_full){.time_ms = 107 * DAY, .is_whole = true};
+    assert_int_equal(forecast_reach_ms(&catalog, 110 * DAY), 3 * DAY);
+    fulls[0].time_ms = 100 * DAY;
     assert_int_equal(forecast_reach_ms(&catalog, 110 * DAY), 10 * DAY);
     assert_int_equal(forecast_reach_ms(&catalog, 99 * DAY), 0);
     fulls[0].is_pinned = true;
