@@ -15,6 +15,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 from holdfast_client import Worker
+from holdfast_client._client import _Base
 
 workers, servers, running = [], [], []
 
@@ -83,5 +84,8 @@ async def main():
         print(json.dumps(answer or {}), file=answers, flush=True)
 
 
+# A request is held until all other copies have reached their points. On a busy machine, that can
+# exceed the default deadline, and a failed write would repeat its tool.
+_Base.__init__.__kwdefaults__["deadline_ms"] = 120_000
 Worker.run = start_worker
 asyncio.run(main())
