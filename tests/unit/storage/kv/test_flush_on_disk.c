@@ -249,13 +249,17 @@ static void trimming_removes_only_uncommitted_pages(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(the_loss_of_any_written_page_is_found),
         TEST(an_unfinished_flush_raises_no_alarm),
         TEST(a_list_of_another_commit_or_file_is_ignored),
         TEST(a_damaged_list_is_ignored),
         TEST(rewrites_need_room_for_one_copy_instead_of_two),
         TEST(trimming_removes_only_uncommitted_pages),
     };
+    const struct CMUnitTest with_lists[] = {TEST(the_loss_of_any_written_page_is_found)};
+    const int n_failed = cmocka_run_group_tests(tests, nullptr, nullptr);
 
-    return cmocka_run_group_tests(tests, nullptr, nullptr);
+    /* clang's address sanitizer has its own pwrite() and writev(), so the lists stay empty. */
+    return __has_feature(address_sanitizer)
+               ? n_failed
+               : n_failed + cmocka_run_group_tests(with_lists, nullptr, nullptr);
 }
