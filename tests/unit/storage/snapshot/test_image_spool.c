@@ -535,12 +535,16 @@ static void an_image_is_made_no_faster_than_allowed(void **state)
 static void discarding_ends_the_image_that_is_being_made(void **state)
 {
     struct fixture *f = *state;
+    struct patience patience = patience_start();
     struct wanted wanted;
 
     set_a_low_rate(f);
     open_spools(f);
     assert_false(ask(f, &wanted));
-    await_files(f, 1);
+    while (count_files(f) == 0) {
+        assert_true(patience_is_left(&patience, 0));
+        pause_ms(1);
+    }
     image_spools_discard(f->spools);
     await(f, &wanted);
     assert_int_equal(wanted.request.status, STATUS_DISK_FULL);
