@@ -28,6 +28,12 @@ MUST_USE enum status draft_follower_write(struct draft_follower *follower, struc
                                           struct view *view, uint64_t namespace_id,
                                           const struct session_row *session);
 
+/* True if the client displays a draft. */
+static inline bool draft_follower_shows_any(const struct draft_follower *follower)
+{
+    return follower->tree != nullptr;
+}
+
 void draft_follower_close(struct draft_follower *follower);
 
 #endif

@@ -40,6 +40,7 @@ struct event_stream {
     uint64_t object_id;
     /* The client's events are from a different history, so a rewind to 0 must be sent. */
     bool has_other_log;
+    bool has_own_heartbeat; /* The client has chosen the interval. */
     struct task_follower tasks;
     struct draft_follower drafts;
     struct buffer user_id; /* The user who must own the session; empty if any owner is allowed. */
@@ -263,6 +264,11 @@ static enum status write_news(struct live_body *body, struct view *view)
     if (status == STATUS_OK && !live_body_is_full(body)) {
         status = draft_follower_write(&stream->drafts, body, view, stream->namespace_id, &session);
     }
+    /* Somebody watches an answer, and should soon notice if this node fails. */
+    if (!stream->has_own_heartbeat) {
+        body->heartbeat_ms =
+            draft_follower_shows_any(&stream->drafts) ? LIVE_BODY_LEAST_HEARTBEAT_MS : 0;
+    }
     if (status == STATUS_OK && !live_body_is_full(body)) {
         status = task_follower_write(&stream->tasks, body, view, stream->namespace_id, &session,
                                      buffer_slice(&stream->user_id));
@@ -366,6 +372,7 @@ static void answer(struct request *request, struct view *view, const struct aske
     stream->body.write = write_news;
     stream->body.close = close_stream;
     stream->body.heartbeat_ms = (unsigned)asked->heartbeat_ms;
+    stream->has_own_heartbeat = asked->heartbeat_ms != 0;
     stream->watch.on_news = on_news;
     draft_follower_init(&stream->drafts);
     stream->last = asked->last;

@@ -130,12 +130,24 @@ bool live_body_has_begun(const struct live_body *body)
 
 /* --- The body_source implementation --- */
 
+static unsigned interval_ms(const struct live_body *body)
+{
+    return body->announced_ms != 0 ? body->announced_ms : LIVE_BODY_MOST_HEARTBEAT_MS;
+}
+
+/* Call only between two frames. */
+static void announce_heartbeat(struct live_body *body, struct buffer *text)
+{
+    if (body->heartbeat_ms != body->announced_ms) {
+        body->announced_ms = body->heartbeat_ms;
+        buffer_append_format(text, ":heartbeat %u\n", interval_ms(body));
+    }
+}
+
 static void await_silence(struct live_body *body)
 {
-    unsigned most_ms = body->heartbeat_ms != 0 ? body->heartbeat_ms : LIVE_BODY_MOST_HEARTBEAT_MS;
-
     deadline_disarm(&body->alive);
-    deadlines_arm(&body->thread->deadlines, &body->alive, spread_ms(most_ms));
+    deadlines_arm(&body->thread->deadlines, &body->alive, spread_ms(interval_ms(body)));
 }
 
 static enum status write_news(struct live_body *body)
@@ -167,10 +179,15 @@ static enum body_progress read_body(struct body_source *source, size_t size, str
     body->end = before + size;
     body->has_more = false;
     write_or_keep(body, buffer_slice(&rest));
-    buffer_close(&rest);
     if (!body->is_full) {
         status = write_news(body);
     }
+    if (status == STATUS_OK && !body->is_full) {
+        buffer_clear(&rest);
+        announce_heartbeat(body, &rest);
+        write_or_keep(body, buffer_slice(&rest));
+    }
+    buffer_close(&rest);
     if (status != STATUS_OK) {
         return BODY_END;
     }
@@ -268,9 +285,7 @@ void live_body_respond(struct live_body *body, struct request *request)
     body->look.on_due = on_look;
     access_grant(request, &body->grant);
     look_later(body);
-    if (body->heartbeat_ms != 0) {
-        buffer_append_format(&body->rest, ":heartbeat %u\n", body->heartbeat_ms);
-    }
+    announce_heartbeat(body, &body->rest);
     append_return_time(&body->rest);
     begin_answer(&response);
     response.source = &body->source;

@@ -28,9 +28,9 @@ struct live_body {
     enum status (*write)(struct live_body *body, struct view *view);
     /* Release the owner's memory. */
     void (*close)(struct live_body *body);
-    /* The heartbeat interval that the client requested, or 0. The body's first line echoes it.
-     * Without that confirmation, silence could also mean that a proxy dropped the parameter, so the
-     * client could not conclude that the connection is dead. */
+    /* The heartbeat interval, or 0 for the default; write() may change it. A comment line announces
+     * each change. Without that confirmation, silence could also mean that a proxy dropped the
+     * client's parameter, so the client could not conclude that the connection is dead. */
     unsigned heartbeat_ms;
     /* Read by write(): a heartbeat is due. If write() sends no frame, a comment line is sent
      * instead to show that the connection is alive. */
@@ -43,6 +43,7 @@ struct live_body {
     struct deadline alive;
     struct deadline look; /* Timer that checks the rights of a client without news. */
     struct access_grant grant;
+    unsigned announced_ms; /* The value of @heartbeat_ms that is in effect. */
     bool is_ended;
     struct buffer rest;   /* Bytes that did not fit into the last piece. */
     size_t begun_bytes;   /* Bytes of the live_body_write_large() frame sent so far. */

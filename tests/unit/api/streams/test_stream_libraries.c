@@ -124,6 +124,48 @@ static void the_client_chooses_the_heartbeat(void **state)
     (void)api_expect(f, "GET", EVENTS "?heartbeat_ms=1s", STREAM, NULL, 400, NULL);
 }
 
+/* Posts @body to @target, and checks the stream's end and its next heartbeat. */
+static void expect_after(struct api_fixture *f, struct reply *reply, const char *target,
+                         const char *body, const char *end, uint64_t most_ms)
+{
+    const struct live_body *live = CONTAINER_OF(reply->source, struct live_body, source);
+    const char *text;
+
+    assert_in_range(api_call(f, "POST", target, "", body)->status, 200, 201);
+    for (unsigned i = 0; i < 20; i++) {
+        api_turn(f);
+    }
+    text = take(reply, 7); /* No piece ends where a frame does. */
+    assert_true(strlen(text) > strlen(end));
+    assert_string_equal(text + strlen(text) - strlen(end), end);
+    assert_in_range(live->alive.node.key - api_now_ms(&f->thread), most_ms * 2 / 3, most_ms);
+}
+
+#define DRAFTS NS "/sessions/s/drafts/"
+#define PART   "{\"from\":0,\"parts\":[1]}"
+
+static void heartbeats_are_frequent_while_a_draft_is_shown(void **state)
+{
+    struct api_fixture *f = *state;
+    struct reply *reply;
+
+    append_two(f);
+    reply = get(f, EVENTS, STREAM);
+    assert_null(strstr(take(reply, PIECE), "heartbeat"));
+    expect_after(f, reply, DRAFTS "a", PART, "}\n\n:heartbeat 1000\n", 1000);
+    expect_after(f, reply, DRAFTS "b", PART, "}\n\n", 1000);
+    expect_after(f, reply, EVENTS, "{\"events\":[{\"id\":\"a\",\"type\":\"t\",\"data\":1}]}",
+                 "}\n\n", 1000);
+    expect_after(f, reply, EVENTS, "{\"events\":[{\"id\":\"b\",\"type\":\"t\",\"data\":1}]}",
+                 "}\n\n:heartbeat 15000\n", 15000);
+    api_free(reply);
+
+    reply = get(f, EVENTS "?heartbeat_ms=9000", STREAM);
+    (void)take(reply, PIECE);
+    expect_after(f, reply, DRAFTS "c", PART, "}\n\n", 9000);
+    api_free(reply);
+}
+
 static void the_preferred_type_is_sent(void **state)
 {
     static const struct {
@@ -196,6 +238,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_empty_line_comes_only_after_data, api_setup,
                                         api_teardown),
         cmocka_unit_test_setup_teardown(the_client_chooses_the_heartbeat, api_setup, api_teardown),
+        cmocka_unit_test_setup_teardown(heartbeats_are_frequent_while_a_draft_is_shown, api_setup,
+                                        api_teardown),
         cmocka_unit_test_setup_teardown(the_preferred_type_is_sent, api_setup, api_teardown),
         cmocka_unit_test_setup_teardown(no_frame_has_a_unicode_line_end, api_setup, api_teardown),
     };
