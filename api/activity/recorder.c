@@ -8,32 +8,28 @@
 #include "base/text/hex.h"
 #include "base/text/percent.h"
 
-#define NS_PER_MS 1000000U
+#define NS_PER_MS     1000000U
+#define MEMBER_DIGITS 8U
 
-/* Request ids count up from a random 96-bit start, so nodes and threads need no coordination. */
+/* Request numbers count up from a random start, so threads and restarts need no coordination. */
 void recorder_init(struct recorder *recorder, struct activity *activity, uint64_t slow_ms)
 {
-    char digits[HEX_NUMBER_BYTES];
-    uint64_t random[2];
-
-    CHECK(uv_random(NULL, NULL, random, sizeof random, 0, NULL) == 0);
     *recorder = (struct recorder){
         .activity = activity,
         .counters = activity_add_thread(activity),
         .slow_ms = slow_ms,
-        .next_number = random[0],
     };
-    hex_number(random[1], digits);
-    memcpy(recorder->id_prefix, digits, sizeof recorder->id_prefix);
+    CHECK(uv_random(NULL, NULL, &recorder->next_number, sizeof recorder->next_number, 0, NULL) ==
+          0);
 }
 
-void recorder_name(struct recorder *recorder, struct request *request)
+void recorder_name(struct recorder *recorder, uint64_t member_id, struct request *request)
 {
-    _Static_assert(sizeof request->id == sizeof recorder->id_prefix + HEX_NUMBER_BYTES,
-                   "an id is the prefix and a number");
+    _Static_assert(sizeof request->id == MEMBER_DIGITS + HEX_NUMBER_BYTES,
+                   "an id is the member's digits and a number");
 
-    memcpy(request->id, recorder->id_prefix, sizeof recorder->id_prefix);
-    hex_number(recorder->next_number++, request->id + sizeof recorder->id_prefix);
+    hex_number(member_id, request->id);
+    hex_number(recorder->next_number++, request->id + MEMBER_DIGITS);
 }
 
 /* --- Records --- */

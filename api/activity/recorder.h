@@ -22,7 +22,6 @@ struct recorder {
     struct activity_counters *counters;
     uint64_t slow_ms;
     uint64_t next_number;
-    char id_prefix[8]; /* Random hexadecimal digits. */
     struct log_limit log_limit;
 };
 
@@ -37,8 +36,9 @@ struct unsent_record {
 /* Call before other threads use @activity. A request is slow if it takes longer than @slow_ms. */
 void recorder_init(struct recorder *recorder, struct activity *activity, uint64_t slow_ms);
 
-/* Assign a unique request->id. */
-void recorder_name(struct recorder *recorder, struct request *request);
+/* Assign a unique request->id. It begins with the first 8 digits of @member_id, by which clients
+ * ask other nodes about this one (api/streams/silence.c). */
+void recorder_name(struct recorder *recorder, uint64_t member_id, struct request *request);
 
 /* Record that @request received @response at @now_ns. The timing of a large response is kept in
  * @unsent, and the caller must later complete it with recorder_sent(). */

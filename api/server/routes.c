@@ -62,6 +62,7 @@ const struct route routes[] = {
     {.pattern = NS "/transactions", .post = {transactions_post, RIGHT_READ}, .in_part = true},
     {.pattern = NS "/search/items", .post = {search_items, RIGHT_READ}, .in_part = true},
     {.pattern = NS "/changes", .get = {change_feed, RIGHT_READ}, .in_part = true},
+    {.pattern = NS "/silence/{member}", .get = {silence_get, RIGHT_READ}, .in_part = true},
     {.pattern = NS "/schedules", .get = {schedules_list, RIGHT_READ}},
     {.pattern = NS "/schedules/{id}",
      .get = {schedule_get, RIGHT_READ},

@@ -1,4 +1,4 @@
-/* The handlers of event streams, drafts and the change feed.
+/* The handlers of event streams, drafts, the change feed, and questions about silent members.
  *
  * A handler responds exactly once, immediately or later from the same thread
  * (api/http/request.h). */
@@ -18,5 +18,8 @@ void draft_post(struct request *request);
 
 /* event_stream.c */
 void event_stream(struct request *request);
+
+/* silence.c */
+void silence_get(struct request *request);
 
 #endif

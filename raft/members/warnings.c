@@ -42,16 +42,9 @@ static const char *name_of(const struct node_member *member, char text[MEMBER_NA
     return member->name[0] != '\0' ? member->name : member_name(member->id, text);
 }
 
-/* Time since the member's last contact, but at most the time since this node learned of it. */
-static uint64_t silent_ms(const struct node_member *member)
-{
-    return member->last_contact_ms < member->watched_ms ? member->last_contact_ms
-                                                        : member->watched_ms;
-}
-
 static bool is_silent(const struct node_status *status, const struct node_member *member)
 {
-    return member->id != status->id && silent_ms(member) >= PATIENCE_MS;
+    return member->id != status->id && node_member_silent_ms(member) >= PATIENCE_MS;
 }
 
 static const char *own_address(const struct node_status *status)
@@ -95,7 +88,7 @@ static void look_at_dead_voter(struct search *search, const struct node_member *
 {
     const struct node_member *successor = find_successor(search->status, member);
     const char *name = name_of(member, (char[MEMBER_NAME_BYTES]){0});
-    uint64_t silent_s = silent_ms(member) / 1000;
+    uint64_t silent_s = node_member_silent_ms(member) / 1000;
     const char *disk = member->is_short_of_disk ? "; its disk was nearly full" : "";
 
     if (!search->has_majority && has_moved(search->status)) {
@@ -124,7 +117,7 @@ static void look_at_silence(struct search *search, const struct node_member *mem
 {
     const struct node_status *status = search->status;
     const char *name = name_of(member, (char[MEMBER_NAME_BYTES]){0});
-    uint64_t silent_s = silent_ms(member) / 1000;
+    uint64_t silent_s = node_member_silent_ms(member) / 1000;
 
     if (member->unreached_ms == 0) {
         add(search, WARNING_SILENT, member->id,

@@ -151,7 +151,7 @@ static void on_respond(struct request *request, struct response *response)
     if (reply->recorder != NULL) {
         struct unsent_record unsent = {0};
 
-        recorder_name(reply->recorder, request);
+        recorder_name(reply->recorder, 1, request);
         recorder_answered(reply->recorder, request, response, request->started_ns, &unsent);
         recorder_sent(reply->recorder, &unsent, 0);
     }

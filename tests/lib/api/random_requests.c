@@ -194,6 +194,7 @@ static const struct kind {
     {3, "DELETE", "<in>/users/<user>", "<once><fence>", ""},
     {1, "GET", "<in>/erasures(/<erasure>|?<page>)", "", ""},
     {3, "PATCH", "<in>", "<once>", "{'mode':'(open|open|open|open|open|open|open|read-only)'}"},
+    {1, "GET", "<in>/silence/(00000000|0A1b2c3d|0a1b2c3|x)", "", ""},
     {1, "GET", "<in>/(export|import|changes(|?after=<revision>|?prefix=k))", "", ""},
     {2, "POST", "<in>/import", "<once>",
      "{'mode':'(create|replace|merge)'(|,'paused':true)(|,'with_erased':true),"

@@ -140,6 +140,7 @@ static const struct requirement {
     {IN "/sessions/{s}/events", "POST DELETE", RIGHT_WRITE, PART},
     {IN "/sessions/{s}/release", "POST", RIGHT_WRITE, WHOLE},
     {IN "/sessions/{s}/touch", "POST", RIGHT_WRITE, PART},
+    {IN "/silence/{member}", "GET", RIGHT_READ, PART},
     {IN "/stats", "GET", RIGHT_READ, WHOLE},
     {IN "/tasks", "GET", RIGHT_READ, WHOLE},
     {IN "/tasks", "POST", RIGHT_WRITE, WHOLE},

@@ -40,7 +40,7 @@ static struct request request_of(enum method method, const char *route)
 
 static void answer(struct request *request, const struct response *response, uint64_t after_ms)
 {
-    recorder_name(&recorder, request);
+    recorder_name(&recorder, 0x0a1b2c3d4e5f6071, request);
     recorder_answered(&recorder, request, response, (START_MS + after_ms) * NS_PER_MS, &unsent);
 }
 
@@ -77,6 +77,22 @@ static void expect_waits(uint64_t leader, uint64_t commit, uint64_t execution, u
 static uint64_t counted(unsigned count)
 {
     return atomic_load(&recorder.counters->counts[count]);
+}
+
+static void an_id_begins_with_the_member_and_differs_after_a_restart(void **state)
+{
+    struct request requests[3] = {0};
+
+    (void)state;
+    answer(&requests[0], &(struct response){.status = 200}, 0);
+    answer(&requests[1], &(struct response){.status = 200}, 0);
+    recorder_init(&recorder, activity, RECORDER_SLOW_MS);
+    answer(&requests[2], &(struct response){.status = 200}, 0);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(strlen(requests[i].id), 24);
+        assert_memory_equal(requests[i].id, "0a1b2c3d", 8);
+        assert_string_not_equal(requests[i].id, requests[(i + 1) % 3].id);
+    }
 }
 
 static void a_request_is_slow_after_500_ms(void **state)
@@ -214,6 +230,7 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
+        TEST(an_id_begins_with_the_member_and_differs_after_a_restart),
         TEST(a_request_is_slow_after_500_ms),
         TEST(the_last_256_are_kept_and_few_are_logged),
         TEST(a_write_waits_for_a_leader_as_long_as_there_is_none),
