@@ -44,6 +44,7 @@ client_tests = \
 	clients/typescript/test/step-vectors.test.js \
 	clients/typescript/test/steps.test.js \
 	clients/typescript/test/testing.test.js \
+	clients/typescript/test/witness.test.js \
 	clients/typescript/test/worker.test.js \
 	tests/cluster/api/test_console_files.py \
 	tests/cluster/api/test_fields.py \

@@ -8,6 +8,7 @@ import { authorizationOf } from './settings.js'
 import { ABORTED, Backoff, TIMED_OUT, now, sleep, within, withinMoving } from './time.js'
 import { isUntrusted, type Exchange, type HttpRequest, type HttpResponse } from './transport.js'
 import type { Problem } from './types.js'
+import { ABANDONED, type Witness } from './witness.js'
 
 const FIRST_LIMIT_MS = 2000
 const LONGEST_LIMIT_MS = 16_000
@@ -141,6 +142,8 @@ export class Attempts {
   #limit_ms = FIRST_LIMIT_MS
   #ms_per_kib = FIRST_MS_PER_KIB
   #failures = 0
+  /** That of the last attempt. */
+  #exchange: Exchange | undefined
   #token: 'usual' | 'refresh' | 'refreshed' = 'usual'
   /** The gate in which the call has a place. */
   #held: Gate | undefined
@@ -169,6 +172,10 @@ export class Attempts {
 
   get endpoint(): string {
     return this.#cluster.endpoints[this.#index] as string
+  }
+
+  get witness(): Witness | undefined {
+    return this.#cluster.witnesses[this.#index]
   }
 
   /** No endpoint has a certificate that can be verified. */
@@ -239,7 +246,7 @@ export class Attempts {
     asked: Promise<string | undefined>,
     { wait_ms = 0, end = Infinity, isStream = false },
   ): Promise<Outcome> {
-    const { endpoint } = this
+    const { endpoint, witness } = this
     const began = now()
     const limit_ms = this.#limit_ms
     let patience_ms = 0
@@ -247,6 +254,14 @@ export class Attempts {
     let hasResponse = false
     let exchange: Exchange | undefined
     let isOver = false
+    let isAbandoned = false
+    const waiter = {
+      began_at: began,
+      abandon(): void {
+        isAbandoned = true
+        exchange?.abort()
+      },
+    }
 
     const onProgress = (): void => void (active_at = now())
     const dueAt = (): number => {
@@ -261,12 +276,16 @@ export class Attempts {
       const isReserved = this.#affinity !== undefined
       const sent_at = now()
       exchange = this.#cluster.transport({ ...request, url: endpoint + request.url, headers, isReserved }, onProgress)
+      this.#exchange = exchange
+      witness?.add(waiter)
       const response = await exchange.response
+      witness?.noteResponse(response, authorization)
       const response_ms = now() - sent_at - wait_ms - this.#uploadTime(request, end - began)
       hasResponse = true
       onProgress()
       const isGood = response.status >= 200 && response.status < 300
       const body = isStream && isGood ? new Uint8Array() : await response.bytes()
+      if (isAbandoned) throw new Error(ABANDONED) // A body without a length would seem complete.
       this.#cluster.revision = Math.max(this.#cluster.revision, Number(response.header('holdfast-revision')) || 0)
       if (!isOver) this.#noteResponse(response.status, response_ms, wait_ms === 0)
       return isGood ? { response, body, exchange } : refusalOf(endpoint, response, body)
@@ -290,11 +309,15 @@ export class Attempts {
       }
       return outcome
     } catch (error) {
+      // The limit stays, because the cluster was not slow.
+      if (isAbandoned) return { ...failure(ABANDONED), isTimeout: true }
       if (exchange === undefined && !(error instanceof InvalidArgument)) {
         return failure(`the token function failed: ${messageOf(error)}`, error)
       }
       if (isUntrusted(error)) this.#untrusted.add(this.#index)
       return failure(messageOf((error as Error | undefined)?.cause ?? error), error)
+    } finally {
+      witness?.delete(waiter)
     }
   }
 
@@ -347,6 +370,8 @@ export class Attempts {
    */
   async moveOn(failure: Failure | undefined, end = Infinity): Promise<boolean> {
     const { endpoints } = this.#cluster
+    if (failure !== undefined && failure.problem.status !== 429) this.#exchange?.avoid?.()
+    this.#exchange = undefined
     const next = (this.#index + 1) % endpoints.length
     if (this.#cluster.current === this.#index) this.#cluster.current = next
     this.#index = next

@@ -8,6 +8,7 @@ import { checkOptions, endpointsOf, type HoldfastOptions, type Platform, type To
 import type { Transport } from './transport.js'
 import type { Consistency, Task } from './types.js'
 import { userAgentHeader } from './version.js'
+import { Witness } from './witness.js'
 
 export class Cluster {
   readonly endpoints: readonly string[]
@@ -18,6 +19,8 @@ export class Cluster {
   /** Completions and drafts never wait for the application's calls, and the renewals of locks wait for neither. */
   readonly gates: { calls: Gate; background: Gate; locks: Gate }
   readonly responseTimes = new ResponseTimes()
+  /** One for each endpoint. There are none for a single endpoint, or with fetch(). */
+  readonly witnesses: readonly Witness[]
   readonly uuid: () => string
   readonly hostname: () => string
   readonly nextTurn: Platform['nextTurn']
@@ -47,6 +50,8 @@ export class Cluster {
     this.consistency = options.consistency ?? 'linearizable'
     this.deadline_ms = options.deadline_ms ?? 30_000
     this.transport = platform.transport(options)
+    const canAsk = this.transport.hasBackground && this.endpoints.length > 1
+    this.witnesses = canAsk ? this.endpoints.map((_, index) => new Witness(this, index)) : []
     const newGate = (): Gate => new Gate(platform.mostRequests)
     this.gates = { calls: newGate(), background: newGate(), locks: newGate() }
     this.uuid = uuidMaker(platform.fillRandom)

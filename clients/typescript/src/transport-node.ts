@@ -2,6 +2,7 @@
 import * as http from 'node:http'
 import * as https from 'node:https'
 
+import { Addresses } from './addresses.js'
 import { concat } from './encoding.js'
 import { isUnconnected, noteResponseFrom, type HttpResponse, type Transport } from './transport.js'
 
@@ -77,20 +78,39 @@ function newPool(ca: string | undefined): { plain: http.Agent; secure: https.Age
   return { plain: new http.Agent(options), secure: new https.Agent({ ...options, ca, rejectUnauthorized: true }) }
 }
 
+function closeIdle(agent: http.Agent, url: string, address: string | undefined): void {
+  const { port, protocol } = new URL(url)
+  const remotePort = Number(port) || (protocol === 'https:' ? 443 : 80)
+  for (const socket of Object.values(agent.freeSockets).flat())
+    if (socket?.remotePort === remotePort && socket.remoteAddress === address) socket.destroy()
+}
+
 export function nodeTransport(ca: string | undefined): Transport {
   const [usual, reserved] = [newPool(ca), newPool(ca)]
+  const byOrigin = new Map<string, Addresses>()
   let insecureHTTPParser: true | undefined
 
-  return ({ url, method, headers, body, isReserved }, onProgress = () => undefined) => {
-    const { plain, secure } = isReserved ? reserved : usual
+  const transport: Transport = (asked, onProgress = () => undefined) => {
+    const { url, method, body } = asked
     const isSecure = url.startsWith('https:')
-    const length = body === undefined ? {} : { 'content-length': Buffer.byteLength(body) }
-    const options = { method, headers: { ...headers, ...length }, agent: isSecure ? secure : plain, insecureHTTPParser }
-    const request = (isSecure ? https : http).request(url, options)
+    const agent = (asked.isReserved ? reserved : usual)[isSecure ? 'secure' : 'plain']
+    const origin = url.slice(0, url.indexOf('/', 'https://'.length))
+    const addresses = byOrigin.get(origin) ?? new Addresses()
+    byOrigin.set(origin, addresses)
+    const headers = { ...asked.headers, ...(body !== undefined && { 'content-length': Buffer.byteLength(body) }) }
+    const lookup = IS_IMITATED ? undefined : addresses.lookup
+    const request = (isSecure ? https : http).request(url, { method, headers, agent, lookup, insecureHTTPParser })
     let mayBeSent = IS_IMITATED
+    let address: string | undefined
 
     request.once('socket', (socket) => {
-      if (request.reusedSocket) return void (mayBeSent = true)
+      if (asked.isBackground) socket.unref()
+      if (request.reusedSocket) {
+        if (addresses.areSeveral) address = socket.remoteAddress
+        return void (mayBeSent = true)
+      }
+      socket.on('connectionAttempt', (tried) => (address = tried))
+      socket.on('connectionAttemptFailed', addresses.noteFailure).on('connectionAttemptTimeout', addresses.noteFailure)
       socket.once(isSecure ? 'secureConnect' : 'connect', () => (mayBeSent = true))
       // In a busy process, each of these steps takes a turn of the event loop.
       socket.once('lookup', onProgress).once('connect', onProgress)
@@ -109,6 +129,9 @@ export function nodeTransport(ca: string | undefined): Transport {
     })
     if (body === undefined || body.length <= PIECE_BYTES || IS_IMITATED) request.end(body)
     else upload(request, typeof body === 'string' ? Buffer.from(body) : body, onProgress)
-    return { response, mayBeSent: () => mayBeSent, abort: () => request.destroy() }
+    // The other pool keeps its connections, so that locks and leases need no new ones under overload.
+    const avoid = (): void => void (addresses.noteFailure(address) && closeIdle(agent, url, address))
+    return { response, mayBeSent: () => mayBeSent, abort: () => request.destroy(), avoid }
   }
+  return Object.assign(transport, { hasBackground: !IS_IMITATED })
 }

@@ -8,6 +8,8 @@ export interface HttpRequest {
   body?: string | Uint8Array
   /** It keeps a lock or a lease. If the transport can, it uses connections that other requests cannot take. */
   isReserved?: boolean
+  /** It does not keep the process alive. Only for a transport with `hasBackground`. */
+  isBackground?: boolean
 }
 
 export interface HttpResponse {
@@ -27,10 +29,16 @@ export interface Exchange {
   mayBeSent(): boolean
   /** Closes the connection, unless the response was read to its end. */
   abort(): void
+  /** The node has failed. If its name has other addresses, later requests prefer those. */
+  avoid?(): void
 }
 
-/** Calls `onProgress` whenever it sees a part of either body move. */
-export type Transport = (request: HttpRequest, onProgress?: () => void) => Exchange
+export interface Transport {
+  /** Calls `onProgress` whenever it sees a part of either body move. */
+  (request: HttpRequest, onProgress?: () => void): Exchange
+  /** It can spare a connection for a request that nobody awaits. A browser cannot, because it has six for each host. */
+  hasBackground?: boolean
+}
 
 /** The part of fetch() that the client uses, so that Expo's and undici's fit, too. */
 export type Fetch = (

@@ -5,6 +5,8 @@ import { setImmediate } from 'node:timers/promises'
 import FakeTimers from '@sinonjs/fake-timers'
 import { Holdfast } from 'holdfast-client'
 
+import { platform } from '../../dist/esm/platform-node.js'
+
 export const problem = (status, type, fields) => ({
   status,
   json: { type: `/problems/${type}`, title: 'T', status, detail: 'd', ...fields },
@@ -65,12 +67,16 @@ export class Fake {
       this.clock.uninstall()
       Math.random = realRandom
     })
+    // The client treats these nodes like those that it reaches without fetch(), and asks them about each other.
+    const { transport } = platform
+    platform.transport = (given) => Object.assign(transport(given), { hasBackground: true })
     this.hf = new Holdfast({
       endpoints: Array.from({ length: endpoints }, (_, i) => `http://127.0.0.1:${7000 + i}`),
       fetch: (url, init) => this.#fetch(url, init),
       onError: (error) => this.errors.push(error),
       ...options,
     })
+    platform.transport = transport
   }
 
   #fetch(url, { method, headers, body, signal }) {
