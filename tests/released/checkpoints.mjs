@@ -58,7 +58,7 @@ async function runJob(task) {
 }
 
 const worker = hf.worker(agent_id, runJob, { grace_ms: 0 })
-const store = release >= 4 && new langgraph.HoldfastStore(hf)
+const store = release >= 4 && new langgraph.HoldfastStore(hf, { user: () => null })
 const namespace = [agent_id, 'é/ü']
 if (phase === 'begin') {
   for (const text of [LONG, 'B', 'C']) await chat.invoke({ messages: [text] }, configOf('answered'))

@@ -18,6 +18,10 @@ def graph_of(hf, reply=lambda _: "secret"):
     return chat_graph(HoldfastSaver(hf), reply)
 
 
+def users_of(hf):
+    return {row.user_id for row in hf.items.list(limit=500)}
+
+
 def revisions_of(hf):
     return {row.key: row.revision for row in hf.items.list(limit=500)}
 
@@ -100,4 +104,58 @@ def test_the_new_user_is_refused_until_a_transfer_that_has_failed_is_repeated(cl
     with pytest.raises(Conflict):
         graph_of(hf).get_state(BOB)
     HoldfastSaver(hf).transfer_thread("t", "bob")
-    assert {row.user_id for row in hf.items.list(limit=500)} == {"bob"}
+    assert users_of(hf) == {"bob"}
+
+
+def test_a_transfer_does_not_restore_an_item_that_was_deleted_meanwhile(cluster, hf):
+    graph_of(hf).invoke(HELLO, ADA)
+    hf.items.put(deleted := "lg-py/t/t/i/deleted", {}, user_id="ada")
+
+    def delete_first(request):
+        if b"=bob" in request.body:
+            hf.items.delete(deleted)
+
+    with Relay(cluster.endpoints[0]) as relay:
+        relay.refuses = delete_first
+        saver = HoldfastSaver(Holdfast([relay.endpoint], namespace=hf.namespace))
+        saver.transfer_thread("t", "bob")
+    assert (users_of(hf), hf.items.get(deleted)) == ({"bob"}, None)
+
+
+def run_in_session(hf, graph, given, config=NOBODY):
+    """Runs a task without a user in the session `t`, and returns the thread's last message."""
+
+    def answer(task):
+        return texts(graph.invoke(*graph.checkpointer.prepare(task, given, config)))[-1]
+
+    task = run_task(hf, answer, session_id="t")
+    assert task.error is None
+    return task.result
+
+
+def test_the_thread_of_a_task_without_a_user_follows_the_user_of_the_tasks_session(hf):
+    run_in_session(hf, graph := graph_of(hf), HELLO)  # The session does not exist yet.
+    hf.sessions.put("t")
+    for user_id in None, "guest", "ada":
+        hf.sessions.patch("t", user_id=user_id)
+        run_in_session(hf, graph, HELLO)
+        assert users_of(hf) == {user_id}
+    assert len(graph.get_state(ADA).values["messages"]) == 8
+    erase(hf, "ada")
+    assert keys_of(hf) == []
+
+
+def test_neither_another_thread_nor_a_config_with_a_user_gets_the_sessions_user(hf):
+    hf.sessions.put("t", user_id="ada")
+    for config in thread_of("shared"), BOB:
+        run_in_session(hf, graph_of(hf), HELLO, config)
+    assert users_of(hf) == {None, "bob"}
+
+
+def test_the_task_that_transfers_a_thread_can_answer_its_second_interrupt(hf):
+    graph = graph_of(hf, lambda _: interrupt("First?") + interrupt("Second?"))
+    hf.sessions.put("t", user_id="guest")
+    for given in HELLO, Command(resume="1"):
+        run_in_session(hf, graph, given)
+    hf.sessions.patch("t", user_id="ada")
+    assert run_in_session(hf, graph, Command(resume="2")) == "12"

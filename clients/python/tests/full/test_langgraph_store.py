@@ -10,7 +10,7 @@ from typing import Annotated, TypedDict
 
 import pytest
 from langgraph.config import get_store
-from langgraph.graph import START, StateGraph
+from langgraph.graph import START, MessagesState, StateGraph
 from langgraph.store.base import GetOp, ListNamespacesOp, PutOp, SearchOp
 from langgraph.store.memory import InMemoryStore
 from langgraph.types import Send
@@ -60,6 +60,41 @@ def test_an_erasure_deletes_only_the_memories_of_its_user(hf):
         store.batch(PutOp(namespace, "k", {"version": version}) for namespace in namespaces)
     erase(hf, "auth0|1")
     assert store.list_namespaces() == [NS, (*NS, "bob")]
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_a_store_without_the_option_user_refuses_a_put_in_the_run_of_a_user(hf, store, is_async):
+    def remember(store, user_id):
+        def node(_):
+            get_store().put(NS, user_id or "nobody", {})
+
+        async def anode(_):
+            await get_store().aput(NS, user_id or "nobody", {})
+
+        builder = StateGraph(MessagesState).add_node("node", anode if is_async else node)
+        graph = builder.add_edge(START, "node").compile(store=store)
+        given = {"messages": []}, {"configurable": {"user_id": user_id}}
+        return asyncio.run(graph.ainvoke(*given)) if is_async else graph.invoke(*given)
+
+    with pytest.raises(InvalidArgument) as refusal:
+        remember(store, "ada")
+    assert refusal.value.argument == "user"
+    remember(store, None)
+    remember(HoldfastStore(hf, user=None), "bob")
+    assert sorted(keys(store.search(NS))) == ["bob", "nobody"]
+
+
+def test_reindex_gives_memories_the_user_that_they_lack_and_changes_no_other_user(hf, store):
+    hers, value = (*NS, "ada"), {"none": None}
+    store.batch([PutOp(NS, "shared", {}), *(PutOp(hers, f"k{i}", value) for i in range(501))])
+    HoldfastStore(hf, user=lambda _: "bob").put(hers, "his", {})
+    with pytest.raises(InvalidArgument, match="index or user is required"):
+        store.reindex(NS)
+    store = HoldfastStore(hf, user=lambda labels: labels[1] if labels[1:] else None)
+    assert [store.reindex(()), asyncio.run(store.areindex(()))] == [501, 0]
+    assert store.get(hers, "k0").value == value
+    erase(hf, "ada")
+    assert sorted(keys(store.search(NS))) == ["his", "shared"]
 
 
 @pytest.mark.parametrize("seed", range(rounds(2, 20)))

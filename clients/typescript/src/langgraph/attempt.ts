@@ -26,7 +26,6 @@ export const interruptIds = (value: unknown): string[] =>
 
 export class Attempt {
   readonly task_id: string
-  readonly user_id: string | null
   readonly client: Client
   /** These go with every write of the run, until one has succeeded. */
   readonly unstored: Write[]
@@ -41,6 +40,8 @@ export class Attempt {
 
   constructor(
     private readonly task: RunningTask<unknown>,
+    /** The user that the config, the task or its session names. */
+    readonly user_id: string | undefined,
     /** Tells the task from an earlier one with the same id. */
     readonly writer: string,
     private readonly keys: ThreadKeys,
@@ -48,7 +49,6 @@ export class Attempt {
     readonly breakpoints: Breakpoints,
   ) {
     this.task_id = task.id
-    this.user_id = task.user_id
     this.client = task.client
     this.unstored = [
       { key: keys.run(writer), value: run },

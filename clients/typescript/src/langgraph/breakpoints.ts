@@ -21,6 +21,7 @@ export class Breakpoints {
 
   constructor(
     private readonly task: RunningTask<unknown>,
+    private readonly user_id: string | undefined,
     /** Of the item that names the checkpoint at which this run of the graph has stopped. */
     private readonly key: string,
   ) {
@@ -51,7 +52,7 @@ export class Breakpoints {
         if (interrupts.length > 0) return
         this.#seen.add(this.key)
         if (status === 'interrupt_before') return
-        await this.task.client.items.put(this.key, checkpointId, { user_id: this.task.user_id ?? undefined })
+        await this.task.client.items.put(this.key, checkpointId, { user_id: this.user_id })
       },
     }
   }

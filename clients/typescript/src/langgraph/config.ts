@@ -49,7 +49,7 @@ export function placeOf(config: RunnableConfig): Place {
 }
 
 /** Applications keep anything under the name `user_id`, so no value of it fails a run. */
-export function userOf(config: RunnableConfig, ofTask = attemptOf(config)?.user_id): string | undefined {
+export function userOf(config: RunnableConfig, ofTask: string | null = attemptOf(config)?.user_id ?? null): string | undefined {
   const given = asText(config.configurable?.['user_id'])
   if (is.isLabel(given)) return given as string
   return ofTask ?? (typeof given === 'string' && given !== '' ? safeId(given) : undefined)

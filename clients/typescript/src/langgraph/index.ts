@@ -20,7 +20,7 @@ import { Cache } from './cache.js'
 import { attemptOf, hasThread, placeOf, threadOf, userOf } from './config.js'
 import { CLOCKS, ThreadKeys, threadPrefixesOf, type ThreadRecord } from './layout.js'
 import { Limiter } from './limiter.js'
-import { isForeign, transfer } from './owners.js'
+import { followSession, isForeign, transfer } from './owners.js'
 import { prepare } from './prepare.js'
 import { Reader, type CheckpointRow } from './reader.js'
 import { CURRENT, only, readRanges } from './requests.js'
@@ -92,8 +92,9 @@ export class HoldfastSaver extends BaseCheckpointSaver {
     if (task.client.namespace !== this.#hf.namespace) {
       throw new InvalidArgument('task', `must be in the saver's namespace, ${this.#hf.namespace}`)
     }
-    const reader = this.#reader(placeOf(config ?? {}).keys, userOf(config, task.user_id))
-    const prepared = await prepare(reader, task, input, config)
+    const { keys } = placeOf(config ?? {})
+    const user_id = userOf(config, task.user_id) ?? (await followSession(task, keys))
+    const prepared = await prepare(this.#reader(keys, user_id), task, input, config)
     return prepared as [Prepared<Input>, Config]
   }
 

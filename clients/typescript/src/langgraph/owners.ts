@@ -1,19 +1,27 @@
 // Keeps users out of each other's threads, and transfers a thread. A thread belongs to the user of its entry.
 import type { Client } from '../client.js'
 import { Conflict, OWNER_DIFFERS } from '../errors.js'
+import type { RunningTask } from '../run.js'
 import type { ThreadKeys } from './layout.js'
 import { CURRENT, only, readRanges, writeAll, type Row, type Write } from './requests.js'
+
+/** The namespaces in which a saver of this process has met a user. A store cannot see the config of a run. */
+export const namespacesWithUsers = new Set<string>()
+
+/** With If-Match, the nodes let a write change an item's user. An item that was deleted meanwhile stays deleted. */
+const IF_THERE = { if_match: '*', else: 'skip' } as const
 
 export const isForeign = (owner: string | null | undefined, user_id: string | undefined): boolean =>
   user_id !== undefined && (owner ?? user_id) !== user_id
 
-/** The nodes do not compare the users of items. The error does not name the owner. */
+/** The nodes compare no users when they read an item or create one. The error does not name the owner. */
 export function checkOwner(
   hf: Client,
   keys: ThreadKeys,
   owner: string | null | undefined,
   user_id: string | undefined,
 ): void {
+  if (user_id ?? owner) namespacesWithUsers.add(hf.namespace)
   if (!isForeign(owner, user_id)) return
   const detail = 'the thread belongs to another user'
   const call = { method: 'GET', path: `/v1/namespaces/${hf.namespace}/items/${keys.entry}`, may_be_executed: false }
@@ -32,7 +40,7 @@ async function rewrite(hf: Client, groups: Iterable<Row<unknown>[]>, user_id: st
   const rounds: Write[][] = []
   for (const rows of groups) {
     rows.sort((a, b) => a.revision - b.revision)
-    for (const [i, { key, value }] of rows.entries()) (rounds[i] ??= []).push({ key, value })
+    for (const [i, { key, value }] of rows.entries()) (rounds[i] ??= []).push({ key, value, conditions: IF_THERE })
   }
   for (const writes of rounds) await writeAll(hf, user_id, writes, [])
 }
@@ -56,4 +64,18 @@ export async function transfer(hf: Client, keys: ThreadKeys, user_id: string): P
   } while (cursor !== null)
   const [entries = []] = await readRanges(hf, [only(keys.entry)])
   await rewrite(hf, [entries], user_id)
+}
+
+/** If the thread is named after the task's session, gives it to that session's user, and returns the user. */
+export async function followSession(task: RunningTask<unknown>, keys: ThreadKeys): Promise<string | undefined> {
+  if (keys.thread_id !== task.session_id) return undefined
+  const [session, [entries]] = await Promise.all([
+    task.client.sessions.get(keys.thread_id, CURRENT),
+    readRanges(task.client, [only(keys.entry)]),
+  ])
+  const user_id = session?.user_id ?? undefined
+  if (user_id !== undefined && entries?.some((entry) => entry.user_id !== user_id)) {
+    await transfer(task.client, keys, user_id)
+  }
+  return user_id
 }

@@ -70,8 +70,9 @@ async function bind(
   if (isById(resume)) return open.filter((id) => id in resume)
   const marks = open.map((id) => only(keys.interrupt(id)))
   const found = await readRanges(hf, marks)
+  // A transfer of the thread changes `updated_at`.
   return open.filter(
-    (id, i) => own.includes(id) || Date.parse(found[i]?.[0]?.updated_at ?? given_at) <= Date.parse(given_at),
+    (id, i) => own.includes(id) || Date.parse(found[i]?.[0]?.created_at ?? given_at) <= Date.parse(given_at),
   )
 }
 
@@ -111,7 +112,7 @@ export async function prepare(
   input: unknown,
   config: RunnableConfig,
 ): Promise<[input: unknown, config: RunnableConfig]> {
-  const { keys } = reader
+  const { keys, user_id } = reader
   const writer = writerOf(task)
   const stopKey = keys.breakpoint(writer)
   const record = { ...only(keys.run(writer)), bytes: undefined }
@@ -123,7 +124,7 @@ export async function prepare(
   }
 
   const newest_id = newest === undefined ? '' : lastSegmentOf(newest.key)
-  const breakpoints = new Breakpoints(task, stopKey)
+  const breakpoints = new Breakpoints(task, user_id, stopKey)
   breakpoints.refuseToPass(stop?.value, newest_id)
   // At an older checkpoint, LangGraph runs the step again, so its interrupts are not known yet.
   const isFork = !['', newest_id].includes(checkpointIdOf(config))
@@ -136,7 +137,7 @@ export async function prepare(
     run = { base: newest?.value.writer === writer ? '' : newest_id, open: interrupts.open, answered }
   }
 
-  const prepared = configOf(task, new Attempt(task, writer, keys, run, breakpoints), config)
+  const prepared = configOf(task, new Attempt(task, user_id, writer, keys, run, breakpoints), config)
   if (newest_id === run.base) return [resume === null ? input : withBoundAnswers(command, run), prepared]
   delete prepared.configurable?.['checkpoint_id']
   return [null, prepared]

@@ -60,7 +60,7 @@ export class Reader {
     private readonly serde: SerializerProtocol,
     readonly keys: ThreadKeys,
     /** For whom it reads. */
-    private readonly user_id: string | undefined,
+    readonly user_id: string | undefined,
   ) {}
 
   /** Reads the ranges in one request with the thread's entry, and throws if the thread belongs to another user. */

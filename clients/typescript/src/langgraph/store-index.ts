@@ -121,9 +121,10 @@ export class StoreIndex {
     }
   }
 
-  async reindex(namespace: string[]): Promise<number> {
+  /** Returns the keys of the items that it has changed. */
+  async reindex(namespace: string[]): Promise<string[]> {
     const list = this.hf.items.list<Stored>({ prefix: prefixOf(namespace), values: true, limit: 100, ...CURRENT })
-    let count = 0
+    const changed: string[] = []
     for (let cursor: string | null | undefined; cursor !== null;) {
       const page = await list.page(cursor)
       page.items.forEach(memoryOf)
@@ -135,10 +136,10 @@ export class StoreIndex {
         const patching = this.hf.items.patch(key, { [this.#field]: value?.[this.#field] }, { if_match: revision })
         const unlessChanged = (error: unknown) =>
           error instanceof PreconditionFailed ? undefined : Promise.reject(error as Error)
-        if (await unlessAbsent(patching).catch(unlessChanged)) count++
+        if (await unlessAbsent(patching).catch(unlessChanged)) changed.push(key)
       }
       cursor = page.next_cursor
     }
-    return count
+    return changed
   }
 }

@@ -3,18 +3,22 @@ import { BaseStore, type Operation, type OperationResults, type PutOperation } f
 
 import * as is from '../arguments.js'
 import type { Client } from '../client.js'
-import { InvalidArgument } from '../errors.js'
+import { InvalidArgument, unlessAbsent } from '../errors.js'
 import { Limiter } from './limiter.js'
+import { namespacesWithUsers } from './owners.js'
 import { CURRENT, writeAll, type Write } from './requests.js'
 import { StoreIndex, checkIndex, checkPaths, type HoldfastIndexConfig, type Stored } from './store-index.js'
-import { keyOf, memoryOf } from './store-layout.js'
+import { keyOf, memoryOf, prefixOf } from './store-layout.js'
 import { listNamespaces, search } from './store-scans.js'
 
 const MOST_SCANS = 16
 
 export interface HoldfastStoreOptions {
-  /** Returns the `user_id` for the memories of a namespace. Erasing a user deletes only memories that have it. */
-  user?: (namespace: string[]) => string | null | undefined
+  /**
+   * Returns the `user_id` for the memories of a namespace. Erasing a user deletes only memories that have it.
+   * A program that has users must set this option. Null declares that no memory belongs to a user.
+   */
+  user?: ((namespace: string[]) => string | null | undefined) | null
   /** Turns on semantic search. */
   index?: HoldfastIndexConfig
 }
@@ -28,17 +32,21 @@ export class HoldfastStore extends BaseStore {
 
   constructor(hf: Client, options: HoldfastStoreOptions = {}) {
     is.client(hf, 'hf')
-    is.object({ user: is.callback, index: checkIndex })(options, 'options')
+    is.object({ user: is.orNull(is.callback), index: checkIndex })(options, 'options')
     super()
     this.#hf = hf
     this.#user = options.user
     this.#index = options.index && new StoreIndex(hf, { ...options.index })
   }
 
-  /** Embeds the memories in and below the namespace that have no vectors of this model, and returns their number. */
+  /**
+   * Gives the memories in and below the namespace the user and the vectors of this model that they lack.
+   * Returns the number of memories that it has changed.
+   */
   async reindex(namespace: string[]): Promise<number> {
-    if (this.#index === undefined) throw new InvalidArgument('options.index', 'is required for reindex()')
-    return this.#index.reindex(namespace)
+    if (!this.#index && !this.#user) throw new InvalidArgument('options.index', 'or user is required for reindex()')
+    const assigned = this.#user ? await this.#assignUsers(namespace) : []
+    return new Set([...assigned, ...((await this.#index?.reindex(namespace)) ?? [])]).size
   }
 
   /** Executes all reads, and then the last put of each key. */
@@ -80,9 +88,29 @@ export class HoldfastStore extends BaseStore {
     if (value === null) return { key: itemKey, deletes: true, conditions: { else: 'skip' } }
     is.json(value, 'value')
     if (index && this.#index) checkPaths(index, 'index')
+    const user_id = this.#userOf(namespace)
+    return { key: itemKey, value: copyOf({ namespace, key, value, index: index ?? undefined }), user_id }
+  }
+
+  #userOf(namespace: string[]): string | undefined {
+    if (this.#user === undefined && namespacesWithUsers.has(this.#hf.namespace)) {
+      const remedy = 'pass a function that returns the user of a namespace, or null if no memory belongs to a user'
+      throw new InvalidArgument('options.user', `is missing, so erasing a user would miss this memory: ${remedy}`)
+    }
     const user_id = this.#user?.([...namespace]) ?? undefined
     if (user_id !== undefined) is.label(user_id, 'options.user(namespace)')
-    return { key: itemKey, value: copyOf({ namespace, key, value, index: index ?? undefined }), user_id }
+    return user_id
+  }
+
+  /** Returns the keys of the items that it has changed. */
+  async #assignUsers(namespace: string[]): Promise<string[]> {
+    const { items } = this.#hf
+    const changed: string[] = []
+    for await (const row of items.list({ prefix: prefixOf(namespace), values: true, limit: 500, ...CURRENT })) {
+      const user_id = row.user_id === null ? this.#userOf(memoryOf(row).namespace) : undefined
+      if (user_id !== undefined && (await unlessAbsent(items.patch(row.key, {}, { user_id })))) changed.push(row.key)
+    }
+    return changed
   }
 
   #warnOfQuery(): void {

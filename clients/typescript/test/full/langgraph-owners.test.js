@@ -24,6 +24,7 @@ const graphOf = (hf, reply = () => 'secret') =>
     .compile({ checkpointer: new HoldfastSaver(hf) })
 const put = (saver, config) => saver.put(config, emptyCheckpoint(), { source: 'loop', step: 0, parents: {} }, {})
 const rowsOf = (hf) => hf.items.list({ limit: 500 }).toArray()
+const usersOf = async (hf) => [...new Set((await rowsOf(hf)).map((row) => row.user_id))]
 
 test('another user can neither read nor write', async () => {
   const hf = await emptyClient(cluster)
@@ -99,5 +100,62 @@ test('the new user is refused until a transfer that has failed is repeated', asy
   await assert.rejects(graph.checkpointer.transferThread('t', 'bob'), { status: 400 })
   await assert.rejects(graph.getState(BOB), REFUSAL)
   await graph.checkpointer.transferThread('t', 'bob')
-  assert.deepEqual(new Set((await rowsOf(hf)).map((row) => row.user_id)), new Set(['bob']))
+  assert.deepEqual(await usersOf(hf), ['bob'])
+})
+
+test('a transfer does not depend on the bytes of an item, and does not restore a deleted one', async () => {
+  const hf = await emptyClient(cluster)
+  await graphOf(hf).invoke(HELLO, ADA)
+  const [spaced, deleted] = ['lg-js/t/t/i/spaced', 'lg-js/t/t/i/deleted']
+  const url = `${cluster.endpoints[0]}/v1/namespaces/${hf.namespace}/items/${spaced}?user_id=ada`
+  assert((await fetch(url, { method: 'PUT', headers: { 'content-type': 'application/json' }, body: '[ 1.0 ]' })).ok)
+  await hf.items.put(deleted, {}, { user_id: 'ada' })
+  async function deleteFirst(url, init) {
+    if (String(init.body).includes('=bob')) await hf.items.delete(deleted)
+    return fetch(url, init)
+  }
+  await new HoldfastSaver(cluster.client({ namespace: hf.namespace, fetch: deleteFirst })).transferThread('t', 'bob')
+  assert.deepEqual(await usersOf(hf), ['bob'])
+  assert.deepEqual([...(await hf.items.getMany([spaced, deleted])).keys()], [spaced])
+})
+
+/** Runs a task without a user in the session `t`, and returns the thread's last message. */
+async function runInSession(hf, graph, input, config = threadOf()) {
+  const { error, result } = await runTask(hf, { session_id: 't' }, async (task) => {
+    const { messages } = await graph.invoke(...(await graph.checkpointer.prepare(task, input, config)))
+    return messages.at(-1).content
+  })
+  assert.equal(error, null)
+  return result
+}
+
+test("the thread of a task without a user follows the user of the task's session", async () => {
+  const hf = await emptyClient(cluster)
+  const graph = graphOf(hf)
+  await runInSession(hf, graph, HELLO) // The session does not exist yet.
+  await hf.sessions.put('t')
+  for (const user_id of [null, 'guest', 'ada']) {
+    await hf.sessions.patch('t', { user_id })
+    await runInSession(hf, graph, HELLO)
+    assert.deepEqual(await usersOf(hf), [user_id])
+  }
+  assert.equal((await graph.getState(ADA)).values.messages.length, 8)
+  await erase(hf, 'ada')
+  assert.deepEqual(await rowsOf(hf), [])
+})
+
+test("neither another thread nor a config with a user gets the session's user", async () => {
+  const hf = await emptyClient(cluster)
+  await hf.sessions.put('t', { user_id: 'ada' })
+  for (const config of [threadOf(undefined, 'shared'), BOB]) await runInSession(hf, graphOf(hf), HELLO, config)
+  assert.deepEqual(await usersOf(hf), [null, 'bob'])
+})
+
+test('the task that transfers a thread can answer its second interrupt', async () => {
+  const hf = await emptyClient(cluster)
+  const graph = graphOf(hf, () => interrupt('First?') + interrupt('Second?'))
+  await hf.sessions.put('t', { user_id: 'guest' })
+  for (const input of [HELLO, new Command({ resume: '1' })]) await runInSession(hf, graph, input)
+  await hf.sessions.patch('t', { user_id: 'ada' })
+  assert.equal(await runInSession(hf, graph, new Command({ resume: '2' })), '12')
 })

@@ -3,8 +3,9 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 
+import { MessagesAnnotation, START, StateGraph } from '@langchain/langgraph'
 import { InMemoryStore } from '@langchain/langgraph-checkpoint'
-import { HoldfastStore } from 'holdfast-client/langgraph'
+import { HoldfastSaver, HoldfastStore } from 'holdfast-client/langgraph'
 
 import { Cluster, rounds, until } from '../lib/cluster.js'
 import { ODD_NAMES, emptyClient, erase, recordInto } from '../lib/integrations.js'
@@ -33,6 +34,37 @@ test('an erasure deletes only the memories of its user', async () => {
   for (const version of [0, 1]) await store.batch(namespaces.map((labels) => put('k', { version }, labels)))
   await erase(hf, 'auth0|1')
   assert.deepEqual(await store.listNamespaces(), [NS, [...NS, 'bob']])
+})
+
+test('a store without the option user refuses a put once the program has met a user', async () => {
+  const [hf, elsewhere] = [await emptyClient(cluster), await emptyStore()]
+  const remember = (store, user_id) =>
+    new StateGraph(MessagesAnnotation)
+      .addNode('remember', (_, { store }) => store.put(NS, user_id ?? 'nobody', {}).then(() => ({})))
+      .addEdge(START, 'remember')
+      .compile({ store, checkpointer: new HoldfastSaver(hf) })
+      .invoke({ messages: [] }, { configurable: { thread_id: hf.newId(), user_id } })
+  const store = new HoldfastStore(hf)
+  await remember(store)
+  await assert.rejects(remember(store, 'ada'), { name: 'InvalidArgument', argument: 'options.user' })
+  await remember(new HoldfastStore(hf, { user: null }), 'bob')
+  await store.delete(NS, 'nobody')
+  assert.deepEqual(keys(await store.search(NS)), ['bob'])
+  await elsewhere.put(NS, 'k', {})
+})
+
+test('reindex gives memories the user that they lack, and changes no other user', async () => {
+  const hf = await emptyClient(cluster)
+  const storeOf = (user) => new HoldfastStore(hf, { user })
+  const value = { none: null }
+  await storeOf(null).batch([put('shared'), ...times(501, (i) => put(`k${i}`, value, [...NS, 'ada']))])
+  await storeOf(() => 'bob').put([...NS, 'ada'], 'his', {})
+  await assert.rejects(storeOf(null).reindex(NS), /index or user is required/)
+  const store = storeOf((labels) => labels[1])
+  assert.deepEqual([await store.reindex([]), await store.reindex([])], [501, 0])
+  assert.deepEqual((await store.get([...NS, 'ada'], 'k0')).value, value)
+  await erase(hf, 'ada')
+  assert.deepEqual(keys(await store.search(NS)).sort(), ['his', 'shared'])
 })
 
 test('random operations agree with InMemoryStore', async () => {

@@ -34,15 +34,21 @@ def interrupt_ids(value: Any) -> list[str]:
 
 class Attempt:
     def __init__(
-        self, task: Task | AsyncTask, writer: str, keys: ThreadKeys, run: RunRecord
+        self,
+        task: Task | AsyncTask,
+        user_id: str | None,
+        writer: str,
+        keys: ThreadKeys,
+        run: RunRecord,
     ) -> None:
-        self.task_id, self.user_id, self.client = task.id, task.user_id, task.client
+        self.task_id, self.client = task.id, task.client
+        self.user_id = user_id  # The user that the config, the task or its session names.
         # Identifies the graph run in stored records, even if a later task reuses the task id.
         self.writer = writer
         # These writes are added to every commit of the run, until one commit has succeeded.
         self.unstored = [Write(keys.run(writer), run), Write(keys.last_run, {"writer": writer})]
         self.base = run["base"]
-        self.breakpoints = Breakpoints(task, keys.breakpoint(writer))
+        self.breakpoints = Breakpoints(task, user_id, keys.breakpoint(writer))
         self.answers: dict[str, Answer] = {}  # This run's answers, by LangGraph's task id.
         self._keys = keys
         self._open, self._answered = set(run["open"]), set(run["answered"])

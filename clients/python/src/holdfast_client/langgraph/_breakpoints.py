@@ -24,8 +24,8 @@ class Breakpoints(GraphCallbackHandler):
     # An async graph would call the handler in another thread for each of these events.
     ignore_agent = ignore_chain = ignore_chat_model = ignore_llm = True
 
-    def __init__(self, task: Task | AsyncTask, key: str) -> None:
-        self._items, self._user_id, self._key = task.client.as_sync().items, task.user_id, key
+    def __init__(self, task: Task | AsyncTask, user_id: str | None, key: str) -> None:
+        self._items, self._user_id, self._key = task.client.as_sync().items, user_id, key
         self._seen = _seen.setdefault(task._run, set())
 
     def __deepcopy__(self, memo: object) -> Self:

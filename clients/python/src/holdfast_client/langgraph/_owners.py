@@ -11,7 +11,7 @@ from .. import _checks as check
 from .._errors import OWNER_DIFFERS, Conflict
 from ._cache import Cache
 from ._layout import ThreadKeys
-from ._plans import Plan, Write
+from ._plans import Call, Plan, Write
 from ._requests import Range, Row, only, read_range, read_ranges, write_all
 
 
@@ -24,8 +24,8 @@ def read_own(
 ) -> Plan[tuple[str | None, list[list[Row[Any]]]]]:
     """Reads the thread's owner and the ranges in one request.
 
-    Raises Conflict if the thread belongs to another user, because the nodes do not compare the
-    users of items. The error does not name the owner.
+    Raises Conflict if the thread belongs to another user, because the nodes compare no users
+    when they read an item or create one. The error does not name the owner.
     """
     entries, *found = yield from read_ranges([only(keys.entry), *ranges])
     owner = entries[0].user_id if entries else None
@@ -43,9 +43,14 @@ def _group_of(keys: ThreadKeys, key: str) -> str:
 
 
 def _rewrite(groups: Iterable[list[Row[Any]]], user_id: str) -> Plan[None]:
-    """Writes the items of each group in separate transactions, in the order of their revisions."""
+    """Writes the items of each group in separate transactions, in the order of their revisions.
+
+    With If-Match, the nodes let a write change an item's user. An item that was deleted meanwhile
+    stays deleted.
+    """
     for rows in zip_longest(*(sorted(group, key=lambda row: row.revision) for group in groups)):
-        yield from write_all(user_id, [Write(row.key, row.value) for row in rows if row], [])
+        writes = [Write(row.key, row.value, must_exist=True, or_skip=True) for row in rows if row]
+        yield from write_all(user_id, writes, [])
 
 
 def transfer_thread(cache: Cache, keys: ThreadKeys, user_id: str) -> Plan[None]:
@@ -65,3 +70,19 @@ def transfer_thread(cache: Cache, keys: ThreadKeys, user_id: str) -> Plan[None]:
         yield from _rewrite(map(groups.pop, complete), user_id)
     yield from _rewrite([(yield from read_range(only(keys.entry)))], user_id)
     cache.users.set(keys.entry, None)
+
+
+def follow_session(cache: Cache, keys: ThreadKeys, session_id: str | None) -> Plan[str | None]:
+    """If the thread is named after the session, gives it to that session's user, and returns it."""
+    if keys.thread_id != session_id:
+        return None
+    session = yield Call(
+        lambda hf: hf.sessions.get(keys.thread_id, consistency="linearizable"),
+        lambda hf: hf.sessions.get(keys.thread_id, consistency="linearizable"),
+    )
+    user_id: str | None = None if session is None else session.user_id
+    if user_id is not None:
+        entries = yield from read_range(only(keys.entry))
+        if entries and entries[0].user_id != user_id:
+            yield from transfer_thread(cache, keys, user_id)
+    return user_id

@@ -21,6 +21,7 @@ class Write(NamedTuple):
     key: str
     value: object = None  # If None and not `deletes`, only check that the item exists.
     must_be_new: bool = False
+    must_exist: bool = False
     or_skip: bool = False
     deletes: bool = False
     user_id: str | None = None  # Overrides the user id of the whole commit.
@@ -35,6 +36,8 @@ class Write(NamedTuple):
         if user_id := self.user_id or user_id:
             path = with_query(path, {"user_id": user_id})
         headers = {"If-None-Match": "*"} if self.must_be_new else {}
+        if self.must_exist:
+            headers["If-Match"] = "*"
         body = self.value if isinstance(self.value, bytes) else encode(self.value)
         is_json = not isinstance(self.value, bytes)
         return Operation("PUT", path, "write", headers, body, is_json, or_skip=self.or_skip)

@@ -11,14 +11,15 @@ from langgraph.checkpoint.serde.base import SerializerProtocol
 from langgraph.checkpoint.serde.types import INTERRUPT
 from langgraph.types import Command
 
-from .. import AsyncTask, Fail, InvalidArgument, Task
+from .. import AsyncTask, Fail, Task
 from .._background.step import enclosing_step
 from ._attempts import NO_TASK, Attempt, interrupt_ids, is_interrupt_id
+from ._cache import Cache
 from ._config import ATTEMPT, Place, configurable_of, place_of, user_of
 from ._drain import Drain
 from ._endings import EndingCheck
 from ._layout import RunRecord, ThreadKeys, last_segment_of
-from ._owners import read_own
+from ._owners import follow_session, read_own
 from ._pieces import read_pieces
 from ._plans import Plan
 from ._reader import Reader, WritesRow, range_of
@@ -83,10 +84,11 @@ def _bind(
     if _is_by_id(resume):
         return [id for id in open_ids if id in resume]
     found = yield from read_ranges([only(keys.interrupt(id)) for id in open_ids])
+    # A transfer of the thread changes `updated_at`.
     return [
         id
         for id, rows in zip(open_ids, found, strict=True)
-        if is_own[id] or not rows or datetime.fromisoformat(rows[0].updated_at) <= given
+        if is_own[id] or not rows or datetime.fromisoformat(rows[0].created_at) <= given
     ]
 
 
@@ -125,16 +127,12 @@ def _config_of(task: Task | AsyncTask, attempt: Attempt, given: RunnableConfig) 
 
 
 def prepare(
-    namespace: str,
     serde: SerializerProtocol,
+    cache: Cache,
     task: Task | AsyncTask,
     given: Any,
     config: RunnableConfig,
 ) -> Plan[tuple[Any, RunnableConfig]]:
-    if not isinstance(task, Task | AsyncTask):
-        raise InvalidArgument("task", "must be the task that a worker's handler got")
-    if task.client.namespace != namespace:
-        raise InvalidArgument("task", f"must be in the saver's namespace, {namespace}")
     place = place_of(config)
     keys, writer = place.keys, _writer_of(task)
     ranges = [
@@ -144,6 +142,8 @@ def prepare(
         only(keys.breakpoint(writer)),
     ]
     user_id = user_of(config, task.user_id)
+    if user_id is None:
+        user_id = yield from follow_session(cache, keys, task.session_id)
     _, (newest, runs, last, stops) = yield from read_own(keys, user_id, ranges)
     if runs and last and not _is_same_task(writer, last[0].value["writer"]):
         problem = "a later task has continued the thread; to repeat this input, create a new task"
@@ -165,7 +165,7 @@ def prepare(
             base="" if is_own else newest_id, open=sorted(interrupts), answered=answered
         )
 
-    attempt = Attempt(task, writer, keys, run)
+    attempt = Attempt(task, user_id, writer, keys, run)
     attempt.breakpoints.refuse_to_pass(stops[0].value if stops else None, newest_id)
     config = _config_of(task, attempt, config)
     has_advanced = newest_id != run["base"]

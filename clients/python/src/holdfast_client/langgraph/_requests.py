@@ -43,6 +43,7 @@ class Row[T]:
     value: T
     revision: int
     user_id: str | None
+    created_at: str
     updated_at: str
 
 
@@ -83,6 +84,7 @@ class Range:
                 b64decode(item["value_base64"]) if "value_base64" in item else item["value"],
                 item["revision"],
                 item["user_id"],
+                item["created_at"],
                 item["updated_at"],
             )
             for item in page["items"]

@@ -73,7 +73,8 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
         The run's writes are fenced by the task's epoch. A retry continues the run instead of adding
         the input again. A closing worker stops the graph between two steps.
         """
-        return run(self._hf, prepare(self._hf.namespace, self.serde, task, input, config))
+        self._check_task(task)
+        return run(task.client.as_sync(), prepare(self.serde, self._cache, task, input, config))
 
     async def aprepare[T](
         self,
@@ -82,9 +83,9 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
         config: RunnableConfig,
     ) -> tuple[T | None, RunnableConfig]:
         """Like `prepare`, for `ainvoke` or `astream`."""
-        return await arun(
-            self._async_hf, prepare(self._hf.namespace, self.serde, task, input, config)
-        )
+        self._check_task(task)
+        plan = prepare(self.serde, self._cache, task, input, config)
+        return await arun(task.client.as_async(), plan)
 
     def get_tuple(self, config: RunnableConfig) -> CheckpointTuple | None:
         return self._run(config, self._load(config))
@@ -196,6 +197,12 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
 
     async def adelete_idle(self, idle_ms: float) -> int:
         return await arun(self._async_hf, delete_idle(self._cache, idle_ms))
+
+    def _check_task(self, task: object) -> None:
+        if not isinstance(task, Task | AsyncTask):
+            raise InvalidArgument("task", "must be the task that a worker's handler got")
+        if task.client.namespace != self._hf.namespace:
+            raise InvalidArgument("task", f"must be in the saver's namespace, {self._hf.namespace}")
 
     def _fenced_by(self, task: AsyncTask) -> Self:
         """Returns a copy whose async methods write only while this attempt has the task."""

@@ -4,8 +4,10 @@ import asyncio
 import copy
 import warnings
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from typing import Self
 
+from langchain_core.runnables import ensure_config
 from langgraph.store.base import (
     BaseStore,
     GetOp,
@@ -17,14 +19,23 @@ from langgraph.store.base import (
     SearchOp,
 )
 
-from .. import AsyncHoldfast, Holdfast, InvalidArgument
+from .. import UNSET, AsyncHoldfast, Holdfast, InvalidArgument, NotFound
 from .. import _checks as check
+from .._options import Unset
+from ._config import user_of
 from ._limiter import Limiter
-from ._plans import Embed, Get, Plan, Request, Write, arun, run
-from ._requests import write_all
+from ._plans import Call, Embed, Get, Plan, Request, Scan, Write, arun, run
+from ._requests import MOST_ROWS, write_all
 from ._store_index import HoldfastIndexConfig, Stored, StoreIndex, check_paths
-from ._store_layout import key_of, memory_of
+from ._store_layout import key_of, memory_of, prefix_of
 from ._store_scans import list_namespaces, search
+
+
+def _assignment(key: str, user_id: str) -> Call:
+    return Call(
+        lambda hf: hf.items.patch(key, {}, user_id=user_id),
+        lambda hf: hf.items.patch(key, {}, user_id=user_id),
+    )
 
 
 class HoldfastStore(BaseStore):
@@ -32,22 +43,24 @@ class HoldfastStore(BaseStore):
 
     `graph.compile(store=HoldfastStore(hf))` serves `invoke` and `ainvoke`, with either kind of
     client. `user` returns the `user_id` for the memories of a namespace. Erasing a user deletes
-    only the memories with that `user_id`. `index` turns on semantic search.
+    only the memories with that `user_id`, so a graph that runs for a user needs this option. None
+    declares that no memory belongs to a user. `index` turns on semantic search.
     """
 
     def __init__(
         self,
         hf: Holdfast | AsyncHoldfast,
         *,
-        user: Callable[[tuple[str, ...]], str | None] | None = None,
+        user: Callable[[tuple[str, ...]], str | None] | Unset | None = UNSET,
         index: HoldfastIndexConfig | None = None,
     ) -> None:
         if not isinstance(hf, Holdfast | AsyncHoldfast):
             raise InvalidArgument("hf", "must be a Holdfast or an AsyncHoldfast")
-        if user is not None:
+        self._lacks_user = user is UNSET
+        self._user = None if user is UNSET else user
+        if self._user is not None:
             check.function(user, "user")
         self._hf, self._async_hf = hf.as_sync(), hf.as_async()
-        self._user = user
         self._index = None if index is None else StoreIndex(index)
         self._limiter = Limiter()
         self._has_warned = False
@@ -71,7 +84,7 @@ class HoldfastStore(BaseStore):
         return self._limiter.aslot("model" if isinstance(request, Embed) else "cluster")
 
     def reindex(self, namespace: tuple[str, ...]) -> int:
-        """Embeds the memories in and below `namespace` that lack vectors from the index's model.
+        """Gives the memories in and below `namespace` the user and the vectors that they lack.
 
         Returns the number of memories that were updated.
         """
@@ -81,9 +94,24 @@ class HoldfastStore(BaseStore):
         return await arun(self._async_hf, self._reindex(namespace), self._slot)
 
     def _reindex(self, namespace: tuple[str, ...]) -> Plan[int]:
-        if self._index is None:
-            raise InvalidArgument("index", "is required for reindex()")
-        return self._index.reindex(namespace)
+        if self._index is None and self._user is None:
+            raise InvalidArgument("index", "or user is required for reindex()")
+        assigned = [] if self._user is None else (yield from self._assign_users(namespace))
+        embedded = [] if self._index is None else (yield from self._index.reindex(namespace))
+        return len({*assigned, *embedded})
+
+    def _assign_users(self, namespace: tuple[str, ...]) -> Plan[list[str]]:
+        """Returns the keys of the items that it has changed."""
+        changed, cursor = [], None
+        while True:
+            page = yield Scan(prefix_of(namespace), True, MOST_ROWS, cursor)
+            for row in page.items:
+                if not row.user_id and (user_id := self._user_of(memory_of(Item, row).namespace)):
+                    with suppress(NotFound):  # The memory was deleted after the scan.
+                        yield _assignment(row.key, user_id)
+                        changed.append(row.key)
+            if (cursor := page.next_cursor) is None:
+                return changed
 
     def _plan(self, ops: list[Op]) -> Plan[list[Result]]:
         gets: dict[int, str] = {}
@@ -126,15 +154,25 @@ class HoldfastStore(BaseStore):
         if op.ttl is not None:
             raise InvalidArgument("ttl", "is not supported by HoldfastStore")
         check.json(op.value, "value")
-        user_id = None if self._user is None else self._user(tuple(op.namespace))
-        if user_id is not None:
-            check.label(user_id, "user(namespace)")
+        user_id = self._user_of(op.namespace)
         record: Stored = {"namespace": op.namespace, "key": op.key, "value": op.value}
         if op.index and self._index:
             check_paths(op.index, "index")
         if op.index is False or isinstance(op.index, list | tuple):
             record["index"] = op.index
         return Write(key, record, user_id=user_id)
+
+    def _user_of(self, namespace: tuple[str, ...]) -> str | None:
+        if self._lacks_user and user_of(ensure_config()) is not None:
+            raise InvalidArgument(
+                "user",
+                "is missing, so erasing a user would miss this memory: pass a function that "
+                "returns the user of a namespace, or None if no memory belongs to a user",
+            )
+        user_id = None if self._user is None else self._user(tuple(namespace))
+        if user_id is not None:
+            check.label(user_id, "user(namespace)")
+        return user_id
 
     def _warn_of_query(self) -> None:
         if not self._has_warned:

@@ -129,8 +129,9 @@ class StoreIndex:
             error.add_note(f"reindex() could not embed the memory {name}")
             raise
 
-    def reindex(self, namespace: Namespace) -> Plan[int]:
-        count, cursor = 0, None
+    def reindex(self, namespace: Namespace) -> Plan[list[str]]:
+        """Returns the keys of the items that it has changed."""
+        changed, cursor = [], None
         while True:
             page = yield Scan(prefix_of(namespace), True, REINDEXED_ROWS, cursor)
             for row in page.items:
@@ -143,6 +144,7 @@ class StoreIndex:
             for row in rows:
                 if self._lacks_vectors(row.value):
                     yield from self._embed_alone(row.value)
-                count += yield from self._patch(row)
+                if (yield from self._patch(row)):
+                    changed.append(row.key)
             if (cursor := page.next_cursor) is None:
-                return count
+                return changed
