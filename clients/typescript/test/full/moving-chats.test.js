@@ -15,6 +15,7 @@ import { Page, plain, say, textOf } from '../lib/ai-chat.js'
 import { answer, text } from '../lib/ai-model.js'
 import { documentedServer, listen } from '../lib/ai-server.js'
 import { Cluster, PATIENCE_MS, until } from '../lib/cluster.js'
+import { erase } from '../lib/integrations.js'
 import { outcomeOf, printed, startPostgres } from '../lib/moving.js'
 import { PACKAGE } from '../lib/project.js'
 
@@ -192,6 +193,7 @@ test('chats move from PostgreSQL', async (t) => {
     const { handler, pool } = await import(inDirectory('app/lazy-route.mjs'))
     t.after(() => pool.end())
     const transport = { api: 'http://127.0.0.1/chat', fetch: (url, init) => handler(new Request(url, init)) }
+    await db.query(printed('ADD COLUMN moved'))
     const texts = await oldTexts('chat-20')
     await db.query("INSERT INTO messages VALUES ('chat-20', 0, 's', 'system', '[]', NULL, now())")
 
@@ -204,19 +206,31 @@ test('chats move from PostgreSQL', async (t) => {
     const titles = (await hf.sessions.list().toArray()).map(({ metadata }) => metadata.title)
     assert.deepEqual(titles.sort(), ['More', 'Title "20'])
 
-    // chat-30 and chat-40 have not moved. chat-21 belongs to another user, whose old rows must stay.
+    // chat-30 and chat-40 have not moved. chat-21 belongs to another user, and must not be marked.
     const pages = ['chat-20', 'chat-30'].map((id) => new Page({ id, transport }))
     for (const page of pages) await page.resumeStream()
     for (const page of pages) await page.transport.clear()
     await new HoldfastChats(transport).delete('chat-40')
     const foreignDelete = transport.fetch(`${transport.api}?chat=chat-21&chat_action=delete`, { method: 'DELETE' })
     await assert.rejects(foreignDelete, /another user/)
-    for (const id of ['chat-20', 'chat-30', 'chat-40']) {
+    async function assertEmpty(id) {
       const reloaded = new Page({ id, transport })
       await reloaded.resumeStream()
       assert.deepEqual([reloaded.error, plain(reloaded.messages)], [undefined, []], id)
     }
-    assert.equal((await oldTexts('chat-21')).length, 20)
+    for (const id of ['chat-20', 'chat-30', 'chat-40']) await assertEmpty(id)
+
+    // A search changes no chat, whatever its parameters are.
+    const search = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"query":"More"}' }
+    assert((await transport.fetch(`${transport.api}?chat=chat-50&chat_action=search`, search)).ok)
+    const marked = await rowsOf('SELECT id FROM chats WHERE moved ORDER BY id')
+    assert.deepEqual(marked, [{ id: 'chat-20' }, { id: 'chat-30' }, { id: 'chat-40' }])
+
+    const erased = new Page({ id: 'chat-50', transport })
+    await erased.resumeStream()
+    await erased.sendMessage({ text: 'More' })
+    await erase(hf, (await hf.sessions.get('chat-50')).user_id)
+    await assertEmpty('chat-50')
   })
 })
 
