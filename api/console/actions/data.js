@@ -35,7 +35,7 @@ export function deleteSessionButton(ns, session) {
 			ns,
 			text: [
 				`Its state and all its events are deleted. It has ${count(event_count, 'event')} so far. This cannot be undone, and its id cannot be reused for a day.`,
-				'Its tasks are neither cancelled nor deleted, and items that hold data about it remain.'
+				'The items that belong to it are deleted too. Its tasks are neither cancelled nor deleted.'
 			],
 			verb: 'Delete session',
 			command: command(ns, 'session delete', [id], { 'if-match': revision })

@@ -1,5 +1,5 @@
-// Beside a session: its tasks, its fields and its state.
-import { command, commandLine, exact, expiry, facts, h, json, link, loaded, muted, number, section } from '../kit.js'
+// Beside a session: its tasks, its items, its fields and its state.
+import { bytes, command, commandLine, exact, expiry, facts, h, json, link, loaded, muted, number, pathIn, readPage, section } from '../kit.js'
 import { progressOf, statusBadge, taskLink } from './task-words.js'
 
 /** @param {string} ns @param {string} id @param {List<Task>} reading */
@@ -15,6 +15,22 @@ function tasksOf(ns, id, reading) {
 	)
 }
 
+/** The items that end with the session. A chat's LangGraph thread has many, so it is one link. @param {string} ns @param {string} id */
+function itemsOf(ns, id) {
+	const [prefix, thread] = [`@session/${id}/`, `lg-py/t/ai-chat.${id}/`]
+	const hasThread = Boolean(readPage('items', { prefix: thread, limit: 1 }, pathIn(ns)).data?.items.length)
+	const row = (/** @type {Item} */ { key, size_bytes }) =>
+		h('li', { key }, h('div', link('items', { ns, prefix, key }, h('code', exact(key.slice(prefix.length) || key))), h('span.detail', bytes(size_bytes))))
+	return section(
+		'Items',
+		loaded(readPage('items', { prefix, limit: 20 }, pathIn(ns)), ({ items, next_cursor }) => [
+			items.length > 0 ? h('ul.items', items.map(row)) : !hasThread && muted('This session has no items.'),
+			next_cursor && h('p', link('items', { ns, prefix }, 'Show all')),
+			hasThread && h('p', link('items', { ns, prefix: thread }, 'The LangGraph thread'))
+		])
+	)
+}
+
 /** @param {string} ns @param {Session} session @param {List<Task> | undefined} tasks */
 export function sessionPanel(ns, session, tasks) {
 	const { id, agent_id, user_id, owner, metadata, state = '{}' } = session
@@ -26,7 +42,7 @@ export function sessionPanel(ns, session, tasks) {
 		...Object.entries(metadata)
 	])
 	return h(
-		'aside.panel', { 'aria-label': 'About the session' }, tasks && tasksOf(ns, id, tasks),
+		'aside.panel', { 'aria-label': 'About the session' }, tasks && [tasksOf(ns, id, tasks), itemsOf(ns, id)],
 		section('Details', details),
 		h('section', h('header', h('h2', 'State'), muted(`revision ${number(session.revision)}`)), json(`${id}-state`, state)),
 		section('On the command line', commandLine(command(ns, 'session events', [id], { follow: true })))

@@ -224,3 +224,25 @@ test('a read-only namespace is marked', async () => {
   await visit(page, 'namespaces')
   assert.deepEqual(await page.locator('td:has(.badge)').allTextContents(), ['frozen Read-only'])
 })
+
+test('a session shows its first 20 items, and links to all of them and to its LangGraph thread', async () => {
+  for (const id of ['owner', 'owner2']) await api('PUT', `${NS}/sessions/${id}`, {})
+  const put = (key) => api('PUT', `${NS}/items/${key}`, { text: 'a note' })
+  await Promise.all(['@session/owner2/other', 'lg-py/t/ai-chat.owner2/last-run'].map(put))
+  const section = page.locator('aside section', { has: page.getByRole('heading', { name: 'Items' }) })
+  const links = () => section.getByRole('link').allTextContents()
+  await visit(page, 'sessions?ns=default&id=owner')
+  await shows(section, 'This session has no items.')
+
+  const names = times(21, (i) => `note-${10 + i}`)
+  await Promise.all(names.slice(0, 20).map((name) => put(`@session/owner/${name}`)))
+  await refreshUntil(async () => (await links()).length >= 20)
+  assert.deepEqual(await links(), names.slice(0, 20))
+  await Promise.all([`@session/owner/${names[20]}`, 'lg-py/t/ai-chat.owner/last-run'].map(put))
+  await refreshUntil(async () => (await links()).length === 22)
+  assert.deepEqual(await links(), [...names.slice(0, 20), 'Show all', 'The LangGraph thread'])
+
+  await section.getByRole('link', { name: names[0] }).click()
+  await shows(page, '"a note"')
+  await until(async () => (await firstCells()).length === 21)
+})

@@ -63,6 +63,9 @@ async function fillChat({ api }) {
     create: { agent_id: 'reporter', user_id: 'auth0|64f1c2d9e8b7a6', metadata: { title: messages[0].parts[0].text } },
     events: messages.map((data) => ({ type: 'message', data })),
   })
+  for (const name of ['vote', `attachments/${'2030-03-monthly-export-'.repeat(3)}.csv`])
+    await api('PUT', `${LAB}/items/@session/${CHAT}/${name}`, { up: true })
+  await api('PUT', `${LAB}/items/lg-py/t/ai-chat.${CHAT}/last-run`, {})
 }
 
 export async function fillTour(cluster) {
