@@ -4,6 +4,7 @@ import asyncio
 import json
 import re
 import selectors
+import socket
 from contextlib import contextmanager
 from dataclasses import dataclass
 
@@ -36,6 +37,10 @@ class Loop(asyncio.SelectorEventLoop):
 
     def time(self):
         return self.seconds
+
+    async def getaddrinfo(self, *values, **named):
+        """Without a thread, during which the clock would jump."""
+        return socket.getaddrinfo(*values, **named)
 
 
 @dataclass
@@ -126,9 +131,26 @@ class Socket:
 
 
 class BlockingSocket:
-    def __init__(self, fake, inner):
+    def __init__(self, fake):
         self._fake = fake
-        self._inner = inner
+        self._inner = self._sending = None
+        self._is_shut = fake.loop.create_future()
+
+    def _block(self, work):
+        """Returns the work's result, or b"" once the socket is shut down."""
+
+        async def wait():
+            done, _ = await asyncio.wait(
+                [work, self._is_shut], timeout=self._timeout, return_when=asyncio.FIRST_COMPLETED
+            )
+            if not done:
+                raise TimeoutError
+            return work.result() if work.done() else b""
+
+        return self._fake.block(wait())
+
+    def connect(self, address):
+        self._inner = self._fake.block(_io_async.connect_tcp(*address))
 
     def setsockopt(self, *option):
         pass
@@ -136,14 +158,28 @@ class BlockingSocket:
     def settimeout(self, seconds):
         self._timeout = seconds
 
-    def sendall(self, buffer):
-        self._fake.block(asyncio.wait_for(self._inner.send(buffer), self._timeout))
+    def send(self, buffer):
+        """As with a real socket, a call that has timed out can be repeated."""
+        self._sending = self._sending or self._fake.loop.create_task(self._inner.send(buffer))
+        self._block(self._sending)
+        self._sending = None
+        return len(buffer)
 
     def recv(self, max_bytes):
-        return self._fake.block(asyncio.wait_for(self._inner.receive(max_bytes), self._timeout))
+        receiving = self._fake.loop.create_task(self._inner.receive(max_bytes))
+        try:
+            return self._block(receiving)
+        finally:
+            receiving.cancel()
+
+    def shut_down(self):
+        self._is_shut.set_result(None)
 
     def close(self):
-        self._inner.close()
+        if self._sending:
+            self._sending.cancel()
+        if self._inner:
+            self._inner.close()
 
 
 class Fake:
@@ -164,11 +200,9 @@ class Fake:
                 raise ConnectionRefusedError("refused")
             return Socket(self, request)
 
-        def create_connection(address, timeout):
-            return BlockingSocket(self, self.block(connect_tcp(*address)))
-
         monkeypatch.setattr(_io_async, "connect_tcp", connect_tcp)
-        monkeypatch.setattr(_io_sync, "create_connection", create_connection)
+        monkeypatch.setattr(_io_sync, "_new_socket", lambda address: BlockingSocket(self))
+        monkeypatch.setattr(_io_sync, "_shut_down", BlockingSocket.shut_down)
         monkeypatch.setattr(_time, "monotonic", self.loop.time)
         monkeypatch.setattr(_time, "random", lambda: self.random)
         monkeypatch.setattr(_io_sync, "sleep", lambda seconds: self.block(asyncio.sleep(seconds)))

@@ -2,7 +2,6 @@
 
 import asyncio
 import signal
-import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -10,8 +9,8 @@ import pytest
 
 from cluster import until
 from holdfast_client import AsyncHoldfast, Holdfast, HoldfastError
-from programs import running
-from servers import scripted, serving
+from programs import assert_exit_after_wait, patient_client, running
+from servers import scripted, serving, witnessing
 
 
 def test_after_a_fork_each_process_has_its_own_connections_and_background_thread(cluster):
@@ -189,24 +188,64 @@ assert len(os.listdir("/dev/fd")) == before
         pass
 
 
-def test_the_blocking_client_skips_a_silent_address(cluster, monkeypatch):
-    resolve, tried = socket.getaddrinfo, []
+def test_a_process_whose_calls_are_fast_starts_no_thread(cluster):
+    program = """
+import threading
+from holdfast_client import _waiter
+_waiter.LATE_MS = 1e6
+hf = Holdfast([os.environ["HOLDFAST_ENDPOINTS"], "127.0.0.1:1"])
+hf._scope.cluster.current = 0
+assert [hf.items.add("fast", 1) for _ in range(3)] == [1, 2, 3]
+assert threading.active_count() == 1
+"""
+    with running(cluster, program):
+        pass
 
-    def getaddrinfo(host, port, *values, **named):
-        if host != "localhost":
-            tried.append(port)
-            return resolve(host, port, *values, **named)
-        return [row for each in ports for row in resolve("127.0.0.1", each, *values, **named)]
 
-    # A listener with a full queue ignores further connections.
+@pytest.mark.parametrize(
+    "wait", ["hf.tasks.wait(id)", "asyncio.run(hf.as_async().tasks.wait(id))"], ids=["def", "async"]
+)
+def test_rule_14_a_script_exits_while_a_witness_has_not_answered(cluster, wait):
+    assert_exit_after_wait(cluster, wait)
+
+
+def test_a_forked_child_has_its_own_witness_and_leaves_its_parents_sockets_alone(cluster):
+    program = """
+import warnings
+from concurrent.futures import ThreadPoolExecutor
+warnings.filterwarnings("ignore", ".* is multi-threaded")
+get = lambda path: hf.request("GET", path).body
+
+get("/")
+with ThreadPoolExecutor() as threads:
+    slow = threads.submit(get, "/slow")
+    Holdfast(first).request("GET", "/asked")
+    if (child := os.fork()) == 0:
+        os._exit([get("/"), get("/slow")] != ["first", "witness"])
+    assert os.waitpid(child, 0)[1] == 0
+    Holdfast(first).request("GET", "/release")
+    assert slow.result() == "first"
+"""
+    waiting, is_released = [], threading.Event()
+
+    def pieces_of(request):
+        if request.path == "/asked":
+            until(lambda: questions)
+        elif request.path == "/release":
+            is_released.set()
+        elif request.path == "/slow":
+            waiting.append(request)
+            is_released.wait()
+        yield "first"
+
+    def should_report():
+        """The parent's question is the first, and is never answered."""
+        return len(questions) > 1 and until(lambda: len(waiting) == 2)
+
     with (
-        socket.create_server(("127.0.0.1", 0), backlog=0) as silent,
-        socket.create_connection(silent.getsockname()),
+        serving(pieces_of) as first,
+        witnessing(should_report) as (second, questions),
+        running(cluster, patient_client(first, second) + program),
     ):
-        ports = [silent.getsockname()[1], cluster.nodes[0].api]
-        monkeypatch.setattr(socket, "getaddrinfo", getaddrinfo)
-        hf = Holdfast(f"localhost:{ports[1]}")
-        for _ in range(2):
-            tried.clear()
-            assert hf.request("GET", "items", headers={"Connection": "close"}).status == 200
-    assert set(tried) == {ports[1]}
+        pass
+    assert len(questions) == 2

@@ -10,6 +10,7 @@ from email.utils import mktime_tz, parsedate_tz
 from typing import Any
 
 from ._background import thread
+from ._background.witness import Witness
 from ._cluster import Cluster, Scope
 from ._errors import (
     HoldfastError,
@@ -27,6 +28,7 @@ from ._replies import change_in, is_from_node, may_be_value
 from ._rows import Reply
 from ._settings import Endpoint
 from ._time import Backoff, has_passed, now
+from ._waiter import Abandoned
 
 FIRST_LIMIT_MS = 2000
 LONGEST_LIMIT_MS = 16_000
@@ -115,6 +117,8 @@ class Attempts:
         self._token = "usual"
         self.prepared: list[str | Failure | None] = []
         """Holds the next result of `authorize()`, if `prepare_token()` has fetched it early."""
+        self.avoid_address: Callable[[], None] = lambda: None
+        """Marks the address of the latest attempt as failed."""
 
     def _first_index(self) -> int:
         index = None if self._affinity is None else self._affinity.index
@@ -128,6 +132,11 @@ class Attempts:
     @property
     def endpoint(self) -> Endpoint:
         return self.cluster.endpoints[self._index]
+
+    @property
+    def witness(self) -> Witness | None:
+        witnesses = self.cluster.witnesses()
+        return witnesses[self._index] if witnesses else None
 
     def begin(self, request: Request, wait_ms: float = 0, deadline: float = math.inf) -> TimeLimits:
         """Starts timing an attempt, and returns its time limits."""
@@ -193,6 +202,8 @@ class Attempts:
             self._affinity.index = None
         if is_untrusted(error):
             self._untrusted.add(self._index)
+        if isinstance(error, Abandoned):
+            return Failure(f"{self.endpoint}: {error}", is_timeout=True)
         if not isinstance(error, TimeoutError):
             return Failure(f"{self.endpoint}: {describe(error)}", cause=error)
         self._limit_ms = min(2 * self._limit_ms, LONGEST_LIMIT_MS)
@@ -219,8 +230,10 @@ class Attempts:
         if failure is None:
             return now()
         self._failures += 1
-        if self._failures % count != 0 and failure.problem.get("status") != 429:
-            return now()
+        if failure.problem.get("status") != 429:
+            self.avoid_address()
+            if self._failures % count != 0:
+                return now()
         pause_ms = failure.retry_after_ms
         return now() + (self._backoff.next() if pause_ms is None else pause_ms)
 

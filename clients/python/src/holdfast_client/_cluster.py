@@ -1,6 +1,7 @@
 """The settings and state that all calls of one client share."""
 
 import functools
+import os
 import ssl
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -8,7 +9,9 @@ from typing import TYPE_CHECKING
 
 from . import _checks as check
 from . import _settings as settings
+from ._addresses import FailedAddresses
 from ._background.caller import Caller
+from ._background.witness import Witness
 from ._errors import InvalidArgument
 from ._hooks import Hook
 from ._io_async import AsyncPools
@@ -19,6 +22,8 @@ from ._time import pick
 
 if TYPE_CHECKING:
     from ._background.draft_sender import DraftSender
+
+MOST_REFUSED = 64
 
 _system_trust = functools.cache(ssl.create_default_context)
 
@@ -64,6 +69,9 @@ class Cluster:
         self.has_warned_of_headers = False
         self.draft_senders: dict[int, DraftSender] = {}
         """One sender per process id, because the background thread does not survive a fork."""
+        self._witnesses: dict[int, list[Witness]] = {}
+        self.refused_tokens = tuple[str, ...]()
+        """Witnesses ask no more with these, because nodes log each refusal."""
 
         for endpoint in self.endpoints:
             if (
@@ -81,8 +89,19 @@ class Cluster:
             trust = _system_trust()
         if trust is not None:
             trust.set_alpn_protocols(["http/1.1"])
-        self.sync_pools = Pools(trust)
-        self.async_pools = AsyncPools(trust)
+        failed = FailedAddresses()
+        self.sync_pools = Pools(trust, failed)
+        self.async_pools = AsyncPools(trust, failed)
+
+    def witnesses(self) -> list[Witness]:
+        """This process's witness for each endpoint. There is none with a single endpoint."""
+        if (pid := os.getpid()) not in self._witnesses:
+            count = len(self.endpoints) if len(self.endpoints) > 1 else 0
+            self._witnesses.setdefault(pid, [Witness(self, index) for index in range(count)])
+        return self._witnesses[pid]
+
+    def note_refused(self, authorization: str) -> None:
+        self.refused_tokens = (*self.refused_tokens, authorization)[-MOST_REFUSED:]
 
     def check_use(self) -> None:
         """Raises during a test if the endpoints are those of the environment outside all tests."""

@@ -1,8 +1,9 @@
 """Keeps idle connections for reuse. Adding or taking one costs constant time."""
 
+import math
 import select
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 
 from ._http import MOST_CALLS
@@ -49,6 +50,17 @@ class Idle[Connection]:
             return self._queues[endpoint, is_reserved].pop()[1]
         except LookupError:
             return None
+
+    def expire(
+        self, endpoint: Endpoint, is_reserved: bool, matches: Callable[[Connection], bool]
+    ) -> None:
+        """Makes the matching connections of one pool the next results of `take_expired()`."""
+        queue = self._queues.get((endpoint, is_reserved), deque())
+        for entry in queue.copy():
+            if matches(entry[1]):
+                with suppress(ValueError, IndexError):  # Another thread has taken it.
+                    queue.remove(entry)
+                    queue.appendleft((-math.inf, entry[1]))
 
     def take_expired(self) -> Iterator[Connection]:
         limit = now() - LONGEST_IDLE_MS

@@ -3,28 +3,35 @@
 import asyncio
 import math
 import os
+import socket
 import ssl
 from collections.abc import AsyncGenerator
 from contextlib import AbstractContextManager, suppress
+from ipaddress import ip_address
 from typing import TYPE_CHECKING, get_args
 from weakref import WeakKeyDictionary
 
 import anyio
 from anyio import connect_tcp
 from anyio.abc import ByteStream, SocketAttribute
+from anyio.streams.tls import TLSStream
 
+from ._addresses import Address, FailedAddresses
 from ._http import MOST_CALLS, PIECE_BYTES, Request, TimeLimits
 from ._idle import Idle, is_stale
 from ._operation import QueueName
 from ._response import ResponseReader
 from ._settings import Endpoint
 from ._time import seconds_until
+from ._waiter import Waiter
 
 if TYPE_CHECKING:
     from ._attempts import Call
+    from ._background.witness import Witness
     from ._cluster import Cluster
 
 SLOW_TOKEN_MS = 10
+HEAD_START_MS = 250  # How long one address is tried before the next joins it (RFC 8305).
 
 
 async def sleep_until(time: float) -> None:
@@ -47,9 +54,83 @@ def _error_of(disconnect: Exception) -> ConnectionError:
     return ConnectionError(str(disconnect.__cause__ or "the connection was closed"))
 
 
+class _Waiter(Waiter):
+    """Makes the timeout of an exchange's current operation expire when it is abandoned."""
+
+    def __init__(self, witness: "Witness | None") -> None:
+        self._loop = asyncio.get_running_loop()
+        self._timeout: asyncio.Timeout | None = None
+        super().__init__(witness)
+        self._timer: asyncio.TimerHandle | None = None
+        if witness is not None:
+            self._timer = self._loop.call_later(seconds_until(self.late_at), witness.watch)
+
+    def until(self, end: float) -> asyncio.Timeout:
+        self._timeout = until(end)
+        return self._timeout
+
+    def abandon(self) -> None:
+        with suppress(RuntimeError):  # The loop is closed, and its tasks have ended.
+            self._loop.call_soon_threadsafe(self._expire)
+
+    def _expire(self) -> None:
+        self.is_abandoned = True
+        if self._timeout is not None:
+            with suppress(RuntimeError):  # The operation has ended, or is timing out.
+                self._timeout.reschedule(self._loop.time())
+
+    def close(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+        self._timeout = None  # It refers to the task.
+        super().close()
+
+
+async def _connect_to(address: Address) -> ByteStream:
+    ip, port, *v6 = address
+    # Append the scope id to a link-local IPv6 address, which is unusable without it.
+    return await connect_tcp(f"{ip}%{v6[1]}" if v6 and v6[1] else ip, port)
+
+
+async def _race(addresses: list[Address]) -> tuple[Address, ByteStream]:
+    """Returns the first connection that succeeds. Each address has a head start over the next."""
+    winner: tuple[Address, ByteStream] | None = None
+    errors: list[OSError] = []
+
+    async def connect(address: Address, has_failed: anyio.Event) -> None:
+        nonlocal winner
+        try:
+            stream = await _connect_to(address)
+        except OSError as error:
+            errors.append(error)
+            has_failed.set()
+            return
+        if winner is None:
+            winner = address, stream
+            group.cancel_scope.cancel()
+        else:
+            await anyio.aclose_forcefully(stream)
+
+    try:
+        async with anyio.create_task_group() as group:
+            for address in addresses:
+                group.start_soon(connect, address, has_failed := anyio.Event())
+                with anyio.move_on_after(HEAD_START_MS / 1000):
+                    await has_failed.wait()
+    except BaseException:
+        if winner is not None:
+            await anyio.aclose_forcefully(winner[1])
+        raise
+    if winner is None:
+        raise errors[0]
+    return winner
+
+
 class _Connection:
-    def __init__(self, endpoint: Endpoint, stream: ByteStream) -> None:
+    def __init__(self, endpoint: Endpoint, address: Address | None, stream: ByteStream) -> None:
         self.endpoint = endpoint
+        self.address = address
+        """None if the endpoint has only one address."""
         self.stream = stream
         self.socket = stream.extra(SocketAttribute.raw_socket)
         self.response = ResponseReader()
@@ -72,10 +153,11 @@ class _Queue:
 
 
 class _Connections:
-    def __init__(self, trust: ssl.SSLContext | None) -> None:
+    def __init__(self, trust: ssl.SSLContext | None, failed: FailedAddresses) -> None:
         self.queues = {name: _Queue() for name in get_args(QueueName)}
         self._trust = trust
         self._idle = Idle[_Connection]()
+        self._failed = failed
         self._all: set[_Connection] = set()
         self.closer = self._close_later(os.getpid(), self._all)
 
@@ -91,32 +173,54 @@ class _Connections:
             for connection in list(connections) if pid == os.getpid() else ():
                 await connection.stream.aclose()
 
-    async def take(self, endpoint: Endpoint, is_reserved: bool, limits: TimeLimits) -> _Connection:
+    async def take(self, endpoint: Endpoint, is_reserved: bool) -> _Connection | None:
         for expired in self._idle.take_expired():
             await self._close(expired)
         while connection := self._idle.take(endpoint, is_reserved):
             if not is_stale(connection.socket.fileno()):
                 return connection
             await self._close(connection)
-        async with until(limits.next_end()):
-            connection = _Connection(endpoint, await self._connect(endpoint))
-        self._all.add(connection)
-        return connection
+        return None
 
     async def release(self, connection: _Connection, is_reserved: bool) -> None:
         is_reusable = connection.response.is_reusable
         if not (is_reusable and self._idle.add(connection.endpoint, is_reserved, connection)):
             await self._close(connection)
 
-    async def _connect(self, endpoint: Endpoint) -> ByteStream:
-        if endpoint.scheme == "http":
-            return await connect_tcp(endpoint.host, endpoint.port)
+    def avoid(self, connection: _Connection, is_reserved: bool) -> None:
+        if (address := connection.address) is not None:
+            self._failed.add(address)
+            self._idle.expire(connection.endpoint, is_reserved, lambda it: it.address == address)
+
+    async def _resolve(self, endpoint: Endpoint) -> list[Address]:
+        with suppress(ValueError):  # An IP address needs no resolver, which takes a thread.
+            return [(str(ip_address(endpoint.host)), endpoint.port)]
+        resolve = asyncio.get_running_loop().getaddrinfo
+        rows = await resolve(endpoint.host, endpoint.port, type=socket.SOCK_STREAM)
+        return self._failed.order(rows)
+
+    async def connect(self, endpoint: Endpoint) -> _Connection:
+        addresses = await self._resolve(endpoint)
+        if len(addresses) == 1:
+            connection = _Connection(endpoint, None, await _connect_to(addresses[0]))
+        else:
+            winner, stream = await _race(addresses)
+            for address in addresses[: addresses.index(winner)]:
+                self._failed.add(address)
+            connection = _Connection(endpoint, winner, stream)
+        self._all.add(connection)
+        return connection
+
+    async def start_tls(self, connection: _Connection) -> None:
         assert self._trust is not None
         try:
             # Accept a close without a TLS shutdown, which HTTP servers often omit. HTTP marks the
             # end of a message itself.
-            return await connect_tcp(
-                endpoint.host, endpoint.port, ssl_context=self._trust, tls_standard_compatible=False
+            connection.stream = await TLSStream.wrap(
+                connection.stream,
+                hostname=connection.endpoint.host,
+                ssl_context=self._trust,
+                standard_compatible=False,
             )
         except _DISCONNECTS as error:
             raise _error_of(error) from error
@@ -134,8 +238,8 @@ class AsyncPools:
     keep a loop that the application has dropped alive, along with its file descriptors.
     """
 
-    def __init__(self, trust: ssl.SSLContext | None) -> None:
-        self._trust = trust
+    def __init__(self, trust: ssl.SSLContext | None, failed: FailedAddresses) -> None:
+        self._trust, self._failed = trust, failed
 
     async def get(self) -> _Connections:
         loop, name = asyncio.get_running_loop(), f"_holdfast_connections_{os.getpid()}"
@@ -143,7 +247,7 @@ class AsyncPools:
             setattr(loop, name, WeakKeyDictionary())
         by_client: WeakKeyDictionary[AsyncPools, _Connections] = getattr(loop, name)
         if self not in by_client:
-            by_client[self] = _Connections(self._trust)
+            by_client[self] = _Connections(self._trust, self._failed)
             await anext(by_client[self].closer)
         return by_client[self]
 
@@ -198,47 +302,76 @@ class AsyncExchange:
     def __init__(self, cluster: "Cluster") -> None:
         self._pools = cluster.async_pools
         self._connection: _Connection | None = None
+        self._waiter: _Waiter | None = None
         self._is_reserved = False
         self.may_be_sent = False
 
+    async def _take_connection(
+        self, endpoint: Endpoint, waiter: _Waiter, end: float
+    ) -> _Connection:
+        self._connections = await self._pools.get()
+        self._connection = await self._connections.take(endpoint, self._is_reserved)
+        if self._connection is None:
+            with waiter:
+                async with waiter.until(end):
+                    self._connection = await self._connections.connect(endpoint)
+                    if endpoint.scheme == "https":
+                        await self._connections.start_tls(self._connection)
+        return self._connection
+
     async def send(
-        self, request: Request, endpoint: Endpoint, authorization: str | None, limits: TimeLimits
+        self,
+        request: Request,
+        endpoint: Endpoint,
+        authorization: str | None,
+        limits: TimeLimits,
+        witness: "Witness | None" = None,
     ) -> tuple[int, dict[str, str]]:
         pieces = request.pieces(endpoint, authorization)
-        self._connections = await self._pools.get()
         self._is_reserved = request.is_reserved
-        connection = await self._connections.take(endpoint, request.is_reserved, limits)
-        self._connection = connection
+        self._waiter = waiter = _Waiter(witness)
+        connection = await self._take_connection(endpoint, waiter, limits.next_end())
         response = connection.response
         response.expect(request)
         self.may_be_sent = True
         try:
             for piece in pieces:
-                async with until(limits.end_after_sending()):
-                    await connection.stream.send(piece)
+                with waiter:
+                    async with waiter.until(limits.end_after_sending()):
+                        await connection.stream.send(piece)
         except (*_DISCONNECTS, ssl.SSLError):
             # Ignore the error and read on: the server may have responded before it disconnected.
             response.keeps_alive = False
         for end in limits.ends_of_wait():
-            with suppress(TimeoutError):
-                async with until(end):
+            with suppress(TimeoutError), waiter:
+                async with waiter.until(end):
                     while not response.status:
                         await connection.receive()
+                if witness is not None:
+                    witness.note_head(response.status, response.headers, authorization)
                 return response.status, response.headers
         raise TimeoutError
 
     async def read(self, limits: TimeLimits) -> bytes | None:
         """The next piece of the body, or None at its end."""
-        assert self._connection is not None
+        assert self._connection is not None and self._waiter is not None
         response = self._connection.response
         if response.needs_data:
-            async with until(limits.next_end()):
-                while response.needs_data:
-                    await self._connection.receive()
+            with self._waiter:
+                async with self._waiter.until(limits.next_end()):
+                    while response.needs_data:
+                        await self._connection.receive()
         return response.take()
+
+    def avoid_address(self) -> None:
+        """If the endpoint has other addresses, later requests prefer them."""
+        if self._connection is not None:
+            self._connections.avoid(self._connection, self._is_reserved)
 
     async def aclose(self) -> None:
         """Releases the connection. It is reused only if the response was read completely."""
-        connection, self._connection = self._connection, None
-        if connection is not None:
-            await self._connections.release(connection, self._is_reserved)
+        waiter, self._waiter = self._waiter, None
+        if waiter is not None:
+            waiter.close()
+            if self._connection is not None:
+                await self._connections.release(self._connection, self._is_reserved)

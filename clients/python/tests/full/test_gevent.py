@@ -1,9 +1,12 @@
 """The blocking client in a process that gevent has patched."""
 
+import threading
+
 import pytest
 
 from cluster import until
-from programs import running
+from programs import assert_exit_after_wait, patient_client, running
+from servers import serving, witnessing
 
 # With a host name, the background thread has to resolve it.
 PATCH = """
@@ -78,3 +81,32 @@ hf.worker("steps", work).run()
         until(lambda: hf.tasks.get(id).ended_at or process.poll())
         process.terminate()
     assert hf.tasks.get(id).result == [*range(1, 51)]
+
+
+def test_the_witness_wakes_all_greenlets_that_wait_at_a_silent_node(cluster):
+    program = """
+import gevent
+assert hf.request("GET", "/").body == "first"
+calls = [gevent.spawn(hf.request, "GET", "/slow") for _ in range(20)]
+assert [each.get().body for each in calls] == ["witness"] * 20
+"""
+    waiting, is_over = [], threading.Event()
+
+    def pieces_of(request):
+        if request.path == "/slow":
+            waiting.append(request)
+            is_over.wait()
+        yield "first"
+
+    with (
+        serving(pieces_of) as first,
+        witnessing(lambda: until(lambda: len(waiting) == 20)) as (second, _),
+    ):
+        client = patient_client(first, second.replace("127.0.0.1", "localhost"))
+        with running(cluster, client + program, PATCH):
+            pass
+        is_over.set()
+
+
+def test_rule_14_a_script_exits_while_a_witness_has_not_answered(cluster):
+    assert_exit_after_wait(cluster, "hf.tasks.wait(id)", PATCH)

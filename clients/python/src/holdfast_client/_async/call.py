@@ -26,6 +26,7 @@ async def read_body(exchange: AsyncExchange, limits: TimeLimits) -> bytes:
 async def _attempt(state: Call, operation: Operation, turn: AsyncTurn) -> Reply | Failure:
     request = state.request_of(operation)
     exchange = AsyncExchange(state.cluster)
+    state.avoid_address = exchange.avoid_address
     try:
         await prepare_token(state)
         # Long polls take no request slot, or they could block the call that they wait for.
@@ -35,7 +36,9 @@ async def _attempt(state: Call, operation: Operation, turn: AsyncTurn) -> Reply 
             if isinstance(authorization := state.authorize(), Failure):
                 return authorization
             limits = state.begin(request, operation.wait_ms, state.end)
-            status, headers = await exchange.send(request, state.endpoint, authorization, limits)
+            status, headers = await exchange.send(
+                request, state.endpoint, authorization, limits, state.witness
+            )
             state.note_head()
             body = await read_body(exchange, limits)
     except HoldfastError:

@@ -27,6 +27,7 @@ def read_body(exchange: Exchange, limits: TimeLimits) -> bytes:
 def _attempt(state: Call, operation: Operation, turn: Turn) -> Reply | Failure:
     request = state.request_of(operation)
     exchange = Exchange(state.cluster)
+    state.avoid_address = exchange.avoid_address
     try:
         prepare_token(state)
         # Long polls take no request slot, or they could block the call that they wait for.
@@ -36,7 +37,9 @@ def _attempt(state: Call, operation: Operation, turn: Turn) -> Reply | Failure:
             if isinstance(authorization := state.authorize(), Failure):
                 return authorization
             limits = state.begin(request, operation.wait_ms, state.end)
-            status, headers = exchange.send(request, state.endpoint, authorization, limits)
+            status, headers = exchange.send(
+                request, state.endpoint, authorization, limits, state.witness
+            )
             state.note_head()
             body = read_body(exchange, limits)
     except HoldfastError:
