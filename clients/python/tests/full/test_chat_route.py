@@ -218,6 +218,35 @@ async def test_a_page_that_leaves_its_stream_leaves_no_task(hf, spec_version, ha
             await asyncio.sleep(0.01)
 
 
+async def test_fastapi_ends_the_routes_dependencies_before_a_stream(hf):
+    fastapi = pytest.importorskip("fastapi")  # The test of the oldest Starlette lacks it.
+    await send(hf, question(TEXT))
+    app, inbox, order = fastapi.FastAPI(), receiving(piece("")), []
+
+    def database():
+        yield
+        order.append("released")
+
+    def current_user(_=fastapi.Depends(database)):  # noqa: B008
+        return "ann"
+
+    @app.get("/")
+    async def chat(request: Request, user=fastapi.Depends(current_user)):  # noqa: B008
+        return await chat_response(request, hf.as_async(), agent_id="assistant", user_id=user)
+
+    async def write(message):
+        if message["type"] == "http.response.start":
+            order.append(message["status"])
+            inbox.put_nowait(LEFT)
+
+    async with asyncio.timeout(PATIENCE_S):
+        await app(scope_of("GET", "chat=c&after_seq=0"), inbox.get, write)
+    problem = (
+        'FastAPI no longer keeps dependencies in scope["fastapi_inner_astack"]: see _stream.py'
+    )
+    assert order == ["released", 200], problem
+
+
 async def test_a_search_reads_4_mib_at_once_and_stops_when_the_page_has_left(cluster, hf):
     for id, count in {"d": 1, "c": 2, "b": 2, "a": 5}.items():
         for _ in range(count):

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncIterator
-from contextlib import aclosing, suppress
+from contextlib import AsyncExitStack, aclosing, suppress
 
 from starlette.requests import ClientDisconnect
 from starlette.responses import StreamingResponse
@@ -46,6 +46,10 @@ class AnswerStream(StreamingResponse):
         self._waiting = asyncio.Queue[bytes](MOST_WAITING)  # An empty piece is the end.
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        # FastAPI keeps a route's dependencies until the response ends. A few open answers would
+        # hold all connections of the database pool that the application's sign-in uses.
+        if isinstance(dependencies := scope.get("fastapi_inner_astack"), AsyncExitStack):
+            await dependencies.aclose()
         reading = asyncio.create_task(self._read())
         try:
             with suppress(ClientDisconnect):  # The page has left.
