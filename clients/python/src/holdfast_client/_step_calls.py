@@ -167,14 +167,17 @@ def _outcome_of(body: asyncio.Task[Outcome]) -> Outcome:
     return outcome
 
 
-async def arun_step(steps: Steps, name: str, work: Work, retries: Retries) -> Any:
+async def arun_step(
+    steps: Steps, name: str, work: Work, retries: Retries, stop_delay_s: float = 0
+) -> Any:
+    """If the task is cancelled, a body that has begun gets `stop_delay_s` to finish."""
     async with _apending(steps, "step", name, work, retries):
         # Defer the caller's cancellation until the step's outcome is delivered. A replay then sees
         # the cancellation at the same point.
         with _Shield() as shield:
             if (step := steps.begin(name)) is not None:
                 body = thread.spawn(_aexecute(step, work))
-                steps.cancel_on_stop(body)
+                steps.cancel_on_stop(body, stop_delay_s)
                 await shield.wait(body)
                 await shield.wait_for_request(steps.finish(step, _outcome_of(body), retries))
             await shield.wait_for_request(steps.turn_of(name))

@@ -22,12 +22,19 @@ from pydantic_ai import (
     Tool,
     UsageLimits,
 )
-from pydantic_ai.capabilities import ModelFallback
+from pydantic_ai.capabilities import ModelFallback, PrefixTools, ProcessHistory
 from pydantic_ai.exceptions import ModelRateLimitError
+from pydantic_ai.models.function import FunctionModel
 
 from cluster import bare_environment, until
 from holdfast_client import InvalidArgument, Release
-from holdfast_client.pydantic_ai import HoldfastDurability, current_step, durable, write_draft
+from holdfast_client.pydantic_ai import (
+    HoldfastDurability,
+    _durability,
+    current_step,
+    durable,
+    write_draft,
+)
 from pydantic_ai_lib import agent_of, call, results_in, scripted
 from steps_lib import DAY_MS, ended, run, statuses, suspended, working
 
@@ -329,6 +336,156 @@ def test_an_agent_inside_a_tool_belongs_to_its_step_and_blocks_continue_the_coun
     assert run(hf, handle).result == ["inner", "inner"]
     models = [f"a/model/{turn}" for turn in (1, 2, 3, 4)]
     assert [*statuses(hf)] == [*models, "a/tool/1/c", "a/tool/3/c"]
+
+
+async def by_run(agent):
+    await agent.run("go")
+
+
+async def by_run_stream(agent):
+    async with agent.run_stream("go") as result:
+        await result.get_output()
+
+
+async def by_run_stream_events(agent):
+    async with agent.run_stream_events("go") as events:
+        async for _ in events:
+            pass
+
+
+async def by_run_sync(agent):
+    await asyncio.to_thread(agent.run_sync, "go")
+
+
+@pytest.mark.parametrize("start", [by_run, by_run_stream, by_run_stream_events, by_run_sync])
+def test_an_agent_without_the_capability_fails_the_task_before_its_first_call(hf, start):
+    shop = Shop(fails_in=None)
+
+    async def handle(task):
+        with durable(task):
+            await start(Agent(scripted(shop.script), name="plain", tools=[shop.pay]))
+
+    task = run(hf, handle)
+    assert not shop.counts, "this run no longer begins with Agent.iter(), which _guard.py wraps"
+    assert (task.status, task.attempt, task.error.type) == ("failed", 1, "StepMisuse")
+    assert "agent 'plain' would store nothing: give it capabilities=" in task.error.message
+
+
+def test_an_agent_without_the_capability_may_run_in_a_step_or_a_durable_run(hf):
+    plain = Agent(scripted(lambda *_: "plain"))
+
+    async def ask() -> str:
+        return (await plain.run("go")).output
+
+    async def process(messages):
+        return await ask() and messages
+
+    script = lambda turn, _: call("ask") if turn == 1 else call("final_result")  # noqa: E731
+    agent = agent_of(
+        script, ProcessHistory(process), tools=[ask], output_type=ask, instructions=ask
+    )
+
+    async def handle(task):
+        with durable(task):
+            outputs = [(await agent.run("go")).output, await task.step("ask", lambda _: ask())]
+        return [*outputs, await ask()]
+
+    assert run(hf, handle).result == ["plain"] * 3
+
+
+def test_a_running_durable_agent_does_not_exempt_an_agent_beside_it(hf):
+    shop = Shop(fails_in=None)
+    plain = Agent(scripted(shop.script), name="plain", tools=[shop.pay])
+
+    async def handle(task):
+        has_begun, has_tried = asyncio.Event(), asyncio.Event()
+
+        async def wait() -> None:
+            has_begun.set()
+            await has_tried.wait()
+
+        async def beside():
+            await has_begun.wait()
+            has_tried.set()
+            await plain.run("go")
+
+        agent = agent_of(lambda turn, _: call("wait") if turn == 1 else "done", tools=[wait])
+        with durable(task):
+            await asyncio.gather(agent.run("go"), beside())
+
+    assert (run(hf, handle).error.type, shop.counts) == ("StepMisuse", {})
+
+
+@pytest.mark.parametrize("way", ["run", "override", "wrapper"])
+def test_the_capability_counts_wherever_a_run_gets_it(hf, way):
+    wrapped = [PrefixTools(HoldfastDurability(), "x")] if way == "wrapper" else []
+    agent = Agent(scripted(lambda *_: "done"), name="a", capabilities=wrapped)
+
+    async def handle(task):
+        given = {"capabilities": [HoldfastDurability()]}
+        with durable(task), agent.override(**given if way == "override" else {}):
+            return (await agent.run("go", **given if way == "run" else {})).output
+
+    task = run(hf, handle)
+    assert (task.result, [*statuses(hf)]) == ("done", ["a/model/1"]), task.error
+
+
+@pytest.mark.parametrize("is_in_time", [True, False])
+def test_a_stop_lets_running_tools_finish_for_a_while_and_calls_no_model(
+    hf, is_in_time, monkeypatch
+):
+    monkeypatch.setattr(_durability, "STOPPED_TOOLS_S", 600 if is_in_time else 0.01)
+    counts, tasks = Counter(), []
+
+    def script(turn, _):
+        counts["model"] += 1
+        return [call("pay", "a"), call("pay", "b")] if turn == 1 else "done"
+
+    async def pay() -> str:
+        counts["begun"] += 1
+        while len(tasks) == 1 and not (is_in_time and tasks[0].stop_reason):
+            await asyncio.sleep(0.01)
+        await tasks[0].client.items.get("key")  # A cancellation would arrive by now.
+        return "paid"
+
+    handle = handler_of(agent_of(script, tools=[pay]))
+
+    async def noting(task):
+        tasks.append(task)
+        return await handle(task)
+
+    hf.tasks.create("a", id="t")
+    with working(hf, noting):
+        until(lambda: counts["begun"] == 2)
+        hf.tasks.cancel("t")
+        assert (ended(hf).status, counts["model"]) == ("cancelled", 1)
+        hf.tasks.retry("t")
+        assert ended(hf).result == "done"
+    assert counts == {"model": 2, "begun": 2 if is_in_time else 4}
+
+
+def test_a_stop_interrupts_a_model_call(hf, monkeypatch):
+    monkeypatch.setattr(_durability, "STOPPED_TOOLS_S", 600)
+    calls = []
+
+    async def hang(messages, _):
+        calls.append(messages)
+        await asyncio.Event().wait()
+
+    agent = Agent(FunctionModel(hang), name="a", capabilities=[HoldfastDurability()])
+    ends = []
+
+    async def handle(task):
+        try:
+            await handler_of(agent)(task)
+        finally:
+            ends.append(task.stop_reason)
+
+    hf.tasks.create("a", id="t")
+    with working(hf, handle):
+        until(lambda: calls)
+        hf.tasks.cancel("t")
+        assert (ended(hf).status, ends) == ("cancelled", ["cancelled"])
 
 
 def test_tokens_reach_a_follower_and_a_new_attempts_draft_has_the_replayed_text(hf):

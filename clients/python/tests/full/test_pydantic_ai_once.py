@@ -372,3 +372,11 @@ def test_each_outcome_of_a_tool_either_keeps_or_discards_its_effects():
         "tool_return_with_raw_content",
     }
     assert {each.kind for each in outcomes} == REFUSALS | keeping
+
+
+def test_the_private_names_that_the_capability_uses_exist():
+    agent = ai.Agent()
+    agent.output_validator(lambda output: output)
+    problem = "Pydantic AI has changed a private name: see _durability.py"
+    assert getattr(agent, "_output_validators", None), problem
+    assert hasattr(HoldfastDurability, "_build_function_toolset"), problem

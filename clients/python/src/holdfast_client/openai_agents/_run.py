@@ -10,11 +10,9 @@ from agents import ModelResponse, RunConfig, RunHooks, Session
 from agents.run import CallModelData, ModelInputData
 
 from .. import AsyncTask, Release, Task, flag_outage
+from .._background.steps import STOPPED_TOOLS_S
 from ._deferred import Deferred
 from ._rounds import Rounds
-
-# How long running tools may take after their task was cancelled. The nodes wait for 30 s.
-STOPPED_TOOLS_S = 20
 
 
 class AgentRun(RunHooks[Any]):

@@ -16,13 +16,14 @@ from pydantic_ai.capabilities import AbstractCapability
 from .. import _checks as check
 from .._background.draft import DraftWriter
 from .._background.endings import Fail, RunEnded, StepFailed
-from .._background.retries import OPTIONS
+from .._background.retries import OPTIONS, Retries
 from .._background.run import Run
 from .._background.step import Step, enclosing_step
-from .._background.steps import steps_of
+from .._background.steps import STOPPED_TOOLS_S, steps_of
 from .._client import AsyncTask
 from .._errors import InvalidArgument, logger
 from .._outages import flag_broken_stream, flag_outage
+from .._step_calls import arun_step
 from . import _usage
 from ._deps import CHANGED_DEPS, Snapshot, refuse_replay
 from ._errors import NotJson, as_failure, restored
@@ -82,6 +83,12 @@ def durable(
         raise
     finally:
         _scope.reset(token)
+
+
+def task_outside_steps() -> AsyncTask | None:
+    """Returns the task of the enclosing `durable()`, unless the caller is inside a step."""
+    scope = _scope.get(None)
+    return scope.task if scope is not None and current_step() is None else None
 
 
 def listen(on_event: Listener) -> None:
@@ -162,9 +169,12 @@ class _Backend(engine.JournalCallableOperationBackend[Policy]):
             body = partial(_call_in_time, body, operation_id.model_name, settings or {})
         tool = contexts[0] if kind in ("tool", "call") else None
         work = partial(_execute, operation_id, body, tool, notes)
+        # A stop lets a tool finish, or a retry would run it again. A chat stops at once, because
+        # the user's next message waits for that. It tells the model that the tool may have run.
+        stop_delay_s = STOPPED_TOOLS_S if tool and scope.on_event is None else 0
 
         try:
-            value = await scope.task.step(name, work, **config)
+            value = await arun_step(steps, name, work, Retries(**config), stop_delay_s)
         except StepFailed as error:
             raise restored(error) from error.__cause__
         if not isinstance(value, dict):
@@ -310,7 +320,7 @@ class HoldfastDurability(engine.BaseDurabilityCapability[Any]):
 
     @property
     def in_durable_context(self) -> bool:
-        return _scope.get(None) is not None and current_step() is None
+        return task_outside_steps() is not None
 
     def get_durable_operation_backend(self) -> _Backend:
         return _Backend(self)
