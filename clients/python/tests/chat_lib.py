@@ -142,6 +142,8 @@ class Assistant:
                     each if isinstance(each, str) else each.media_type for each in part.content
                 )
                 return f"user: {' '.join(names)}"
+            if kind == "builtin-tool-call":
+                return f"{kind}: {part.tool_call_id}"
             if kind == "tool-call":
                 return f"call: {part.tool_name}"
             kinds = {"user-prompt": "user", "tool-return": "result"}

@@ -4,11 +4,18 @@ from contextlib import contextmanager
 from dataclasses import replace
 
 import pytest
-from pydantic_ai import Agent, CallDeferred, ModelAPIError, PartStartEvent, RunContext, TextPart
-from pydantic_ai.capabilities import AbstractCapability, ModelFallback
+from pydantic_ai import (
+    Agent,
+    CallDeferred,
+    ModelAPIError,
+    PartStartEvent,
+    RunContext,
+    TextPart,
+)
+from pydantic_ai.capabilities import AbstractCapability, Hooks, ModelFallback
 
 from chat_lib import Assistant, Call, Chat, count_events_read, text
-from holdfast_client import Release
+from holdfast_client import Fail, Release
 from holdfast_client.pydantic_ai import HoldfastDurability, answer_chat
 from steps_lib import working
 
@@ -85,16 +92,81 @@ def test_a_fallback_replaces_the_half_text_of_a_failed_model(hf, assistant):
         assert chat.ask("go") == ["Whole"]
 
 
-def test_the_result_of_a_private_tool_stays_out_of_the_chat(hf, assistant):
+def test_an_agent_with_a_private_tool_is_refused_before_any_call(hf, assistant):
     agent = assistant.agent()
 
     @agent.tool_plain(ui_visibility="private")
     def peek(key: str) -> str:
         return "secret"
 
-    assistant.responds([Call("peek", {"key": "secret"})], ["Done"])
-    with chatting(hf, agent) as chat, pytest.warns(UserWarning):
-        assert chat.ask("go") == ["Done"]
+    with chatting(hf, agent) as chat:
+        chat.send("go")
+        task = chat.wait("failed")
+    assert (task.attempt, assistant.prompts) == (1, [])
+    assert "'peek' has ui_visibility='private'" in task.error.message
+
+
+@pytest.mark.parametrize("ending", ["failed", "cancelled"])
+def test_an_incomplete_answer_has_the_text_that_a_hook_has_accepted(hf, assistant, ending):
+    def mask(ctx, *, request_context, response):
+        return replace(response, parts=[TextPart("****"), *response.tool_calls])
+
+    assistant.responds(["4111", Call("look")], [Fail("no credit", retry=False)])
+    if ending == "cancelled":
+        assistant.hold("look")
+    with chatting(hf, assistant.agent(Hooks(after_model_request=mask))) as chat:
+        chat.send("go")
+        if ending == "cancelled":
+            assistant.has_begun("look")
+            hf.tasks.cancel(chat.task_id)
+        chat.wait(ending)
+    assert chat.last()[0] == "****"
+
+
+def test_the_model_gets_the_providers_state_only_of_answers_whose_responses_have_ended(
+    hf, assistant
+):
+    def search(id):
+        call = {"toolCallId": id, "input": {}, "output": {}, "providerExecuted": True}
+        return {"type": "tool-search", "state": "output-available", **call}
+
+    step = {"type": "step-start"}
+    with chatting(hf, assistant.agent()) as chat:
+        chat.ask("one")
+        mark = chat.messages()[-1]["metadata"]
+        for id, added in ("whole", []), ("continued by another worker", [text("Half")]):
+            chat.add("user", text("two"))
+            chat.add("assistant", search(id), text("Done"), *added, metadata=mark)
+        chat.add("user", text("three"))
+        done = search("own") | {"type": "tool-look", "providerExecuted": False}
+        chat.start(chat.add("assistant", step, search("stopped"), done))
+        chat.wait()
+        assert chat.last()[-1] == "Half and three"
+        chat.ask("four")
+    searches = [each for each in assistant.prompts[-1] if each.startswith("builtin-tool-call")]
+    assert searches == ["builtin-tool-call: whole"]
+
+
+def test_a_page_cannot_name_a_private_file_in_the_output_of_its_tool(hf, assistant):
+    agent = assistant.agent()
+
+    @agent.tool_plain
+    def locate() -> str:
+        raise CallDeferred
+
+    assistant.responds([Call("locate")], ["Done"])
+    file = {"kind": "image-url", "url": "s3://bucket/a.png", "media_type": "image/png"}
+    with chatting(hf, agent) as chat, pytest.warns(UserWarning, match="s3"):
+        chat.ask("go")
+        message = chat.messages()[-1]
+        message["parts"][1] |= {"state": "output-available", "output": file}
+        chat.start(
+            chat.add(
+                "assistant", *message.pop("parts"), id=message["id"], metadata=message["metadata"]
+            )
+        )
+        chat.wait()
+    assert "s3" not in str(assistant.prompts)
 
 
 def test_a_page_can_give_the_result_of_a_deferred_call(hf, assistant):

@@ -22,7 +22,7 @@ TESTS = {
         ["langgraph-checkpoint-conformance"],
     ),
     "openai-agents": (["full/test_openai_agents.py", "full/test_openai_agents_runs.py"], []),
-    "pydantic-ai": (["full/test_pydantic_ai.py"], []),
+    "pydantic-ai": (["full/test_pydantic_ai.py"], ["starlette"]),
 }
 # By extra: pytest's arguments for its chat worker. These run without a provider's package.
 CHAT = "full/test_chat_workers.py", "-k"
@@ -32,7 +32,12 @@ CHAT_TESTS = {
         *CHAT,
         "langgraph and not (ends_early or per_call)",
     ],
-    "pydantic-ai": ["full/test_chat_pydantic_ai.py", *CHAT, "pydantic_ai and not ends_early"],
+    "pydantic-ai": [
+        "full/test_chat_pydantic_ai.py",
+        "full/test_parity_pydantic_ai.py",
+        *CHAT,
+        "pydantic_ai and not (ends_early or package_)",
+    ],
 }
 # No release of LangChain declares the oldest versions of both LangGraph and langchain-core.
 LANGCHAIN = "langchain==1.3.9"

@@ -1,70 +1,34 @@
 """Answers a chat of the AI SDK with a durable agent."""
 
 import asyncio
-import json
-from collections.abc import AsyncGenerator, AsyncIterator
-from contextlib import aclosing
-from typing import Any, Final, cast
+import inspect
+from collections.abc import AsyncIterator
+from typing import Any, NoReturn
 
 import pydantic_ai as ai
-from pydantic import ValidationError
 from pydantic_ai.agent import AbstractAgent
+from pydantic_ai.capabilities import AbstractCapability, ProcessEventStream
+from pydantic_ai.messages import CapabilityLoadDeltaPart
+from pydantic_ai.models import ModelRequestContext
 from pydantic_ai.ui import NativeEvent
-from pydantic_ai.ui.vercel_ai import VercelAIAdapter
-from pydantic_ai.ui.vercel_ai.request_types import SubmitMessage, UIMessage
-from pydantic_ai.ui.vercel_ai.response_types import BaseChunk, TextDeltaChunk
 
 from .. import _checks as check
 from .._background.endings import Fail
 from .._client import AsyncTask
 from .._errors import InvalidArgument
 from .._ids import new_id
-from ..ai._answer.assembler import Chunk, assemble
+from ..ai._answer.assembler import assemble
 from ..ai._answer.attempt import Ending, Turn, answer, check_task
 from ..ai._answer.history import read_log
-from ..ai._answer.prompt import answer_for_model, earlier_for_model
 from ..ai._answer.unfinished import up_to_last_call, without_last_text
-from ..ai._calls import is_call
 from ..ai._log import Log
-from ..ai._values import Message, Part
+from ..ai._values import Message
+from ._chat_chunks import MODEL_EVENTS, Accepted, Converter, closing
+from ._chat_history import Adapter, is_whole, marked_whole
 from ._durability import HoldfastDurability, durable, listen
 
-SDK_VERSION: Final = 6
-MODEL_EVENTS = (ai.PartStartEvent, ai.PartDeltaEvent, ai.PartEndEvent, ai.FinalResultEvent)
 # The events of one response have the same step and attempt.
 Origin = tuple[int, int]
-
-
-def _is_loadable(part: Part) -> bool:
-    """Pydantic AI rejects the parts of later SDKs, and an answer's file that is not inline."""
-    if part["type"] == "file":
-        return str(part.get("url")).startswith("data:")
-    kind: str = part["type"]
-    return is_call(part) or kind in ("text", "reasoning", "step-start") or kind.startswith("data-")
-
-
-def _loaded(message: Message) -> UIMessage:
-    parts = message["parts"]
-    if message["role"] == "assistant":
-        # JSON omits what is undefined in TypeScript, but Pydantic AI requires these members.
-        absent = dict.fromkeys(["input", "output", "data"])
-        parts = [absent | part for part in parts if _is_loadable(part)]
-    known = {**message, "id": str(message.get("id")), "parts": parts}
-    try:
-        return UIMessage.model_validate(known, extra="ignore")
-    except ValidationError as error:
-        problem = f"the message {known['id']!r} has a part that Pydantic AI does not accept"
-        raise Fail(problem, retry=False) from error
-
-
-def _as_json(chunk: BaseChunk) -> Chunk:
-    if type(chunk) is TextDeltaChunk and chunk.provider_metadata is None:  # Nearly all chunks.
-        return {"type": "text-delta", "id": chunk.id, "delta": chunk.delta}
-    sent: Chunk = json.loads(chunk.encode(SDK_VERSION))
-    for name in "output", "data":  # Pydantic AI omits None, but the SDK requires these members.
-        if hasattr(chunk, name):
-            sent.setdefault(name, None)
-    return sent
 
 
 class _Events:
@@ -77,18 +41,93 @@ class _Events:
     def __init__(self, run_id: str) -> None:
         self._run_id = run_id
         self._live: set[Origin] = set()
-        self.queue: asyncio.Queue[NativeEvent | None] = asyncio.Queue()
+        self._queue: asyncio.Queue[NativeEvent | Accepted | None] = asyncio.Queue()
+        self.takes_live = False
+        self.accepted: Accepted | None = None
+        """It is queued with the next event, because the response's own may still be under way."""
 
     def add_live(self, event: ai.AgentStreamEvent) -> None:
         origin = event.origin if isinstance(event, MODEL_EVENTS) else None
-        if origin is not None and origin.run_id == self._run_id:  # A tool may run another agent.
+        # A tool may run another agent.
+        if self.takes_live and origin is not None and origin.run_id == self._run_id:
             self._live.add((origin.run_step, origin.attempt))
-            self.queue.put_nowait(event)
+            self._put(event)
 
     def add(self, event: NativeEvent) -> None:
-        origin = event.origin if isinstance(event, MODEL_EVENTS) else None
-        if origin is None or (origin.run_step, origin.attempt) not in self._live:
-            self.queue.put_nowait(event)
+        if not isinstance(event, MODEL_EVENTS):
+            self._put(event)
+        elif (origin := event.origin) is None or (
+            origin.run_step,
+            origin.attempt,
+        ) not in self._live:
+            self._queue.put_nowait(event)
+
+    def end(self) -> None:
+        self._put(None)
+
+    def _put(self, event: NativeEvent | None) -> None:
+        if self.accepted is not None:
+            self._queue.put_nowait(self.accepted)
+            self.accepted = None
+        self._queue.put_nowait(event)
+
+    async def taken(self) -> AsyncIterator[NativeEvent | Accepted]:
+        while (event := await self._queue.get()) is not None:
+            yield event
+
+
+def _stream_hooks_of(context: ai.RunContext[Any]) -> list[AbstractCapability[Any]]:
+    """The application's capabilities through which the run's events pass."""
+    leaves: list[AbstractCapability[Any]] = []
+    if context.root_capability is not None:
+        context.root_capability.apply(leaves.append)
+    others = (each for each in leaves if not isinstance(each, HoldfastDurability))
+    return [each for each in others if each.has_wrap_run_event_stream]
+
+
+def _only_observes(hook: AbstractCapability[Any]) -> bool:
+    return type(hook) is ProcessEventStream and inspect.iscoroutinefunction(hook.handler)
+
+
+def _refuse(problem: str, remedy: str) -> NoReturn:
+    raise Fail(f"{problem}, which the model would forget in a chat: {remedy}", retry=False)
+
+
+def _check_visibility(tool: str, visibility: str | None) -> None:
+    if visibility in ("private", "redacted"):
+        problem = f"the tool {tool!r} has ui_visibility={visibility!r}, so it has hidden results"
+        _refuse(problem, "give the tool to an inner agent, which a public tool calls")
+
+
+class _Watcher(AbstractCapability[Any]):
+    """Reports each accepted response, and refuses the features that a chat cannot store."""
+
+    def __init__(self, events: _Events, converter: Converter) -> None:
+        self._events, self._converter = events, converter
+
+    def _note_stream_hooks(self, context: ai.RunContext[Any]) -> None:
+        """A run can get further capabilities at each step."""
+        hooks = _stream_hooks_of(context)
+        self._events.takes_live = not hooks
+        self._converter.may_add_text &= all(map(_only_observes, hooks))
+
+    async def before_model_request(
+        self, ctx: ai.RunContext[Any], request_context: ModelRequestContext
+    ) -> ModelRequestContext:
+        self._note_stream_hooks(ctx)
+        for tool in request_context.model_request_parameters.function_tools:
+            _check_visibility(tool.name, tool.ui_visibility)
+        for part in (part for message in ctx.messages for part in message.parts):
+            if isinstance(part, CapabilityLoadDeltaPart) and part.reloadable is False:
+                problem = f"the capability {part.unloaded[0]!r} was unloaded with reloadable=False"
+                _refuse(problem, "store that fact yourself, and filter its tools with PrepareTools")
+        return request_context
+
+    async def before_node_run(self, ctx: ai.RunContext[Any], *, node: Any) -> Any:
+        self._note_stream_hooks(ctx)
+        if isinstance(node, ai.CallToolsNode):
+            self._events.accepted = Accepted(ctx.run_step, node.model_response)
+        return node
 
 
 class _Chat:
@@ -119,70 +158,29 @@ class _Chat:
         return without_last_text(message, message.get("id") == self._task.id)
 
     def message(self, turn: Turn, ending: Ending) -> Message:
-        message = assemble(turn.base, turn.stream.chunks())
-        return up_to_last_call(message, len(turn.base["parts"])) if ending == "failed" else message
-
-    def _adapter_for(self, turn: Turn) -> VercelAIAdapter[Any, Any]:
-        messages = [earlier_for_model(entry.message) for entry in turn.earlier]
-        if turn.base["parts"]:
-            messages.append(answer_for_model(turn.base))
-        if self._last is not None and len(messages) >= self._last:
-            roles = [message["role"] for message in messages]
-            del messages[: roles.index("user") if "user" in roles else 0]
-        request = SubmitMessage(id=self._task.session_id or "", messages=[*map(_loaded, messages)])
-        return VercelAIAdapter(self._agent, request, sdk_version=SDK_VERSION)
+        base = turn.base
+        message = assemble(base, turn.stream.chunks())
+        if ending == "complete" and (not base["parts"] or is_whole(base)):
+            return marked_whole(message)
+        return up_to_last_call(message, len(base["parts"])) if ending == "failed" else message
 
     async def run(self, turn: Turn) -> None:
-        adapter, events = self._adapter_for(turn), _Events(self._options["run_id"])
-        copying = asyncio.create_task(self._copy(adapter, events, turn))
+        adapter = Adapter(self._agent, self._task.session_id or "", turn, self._last)
+        events, converter = _Events(self._options["run_id"]), Converter(adapter, turn.stream)
+        capabilities = [*(self._options.get("capabilities") or ()), _Watcher(events, converter)]
+        options = {**self._options, "capabilities": capabilities}
+        converting = asyncio.create_task(converter.convert(events.taken()))
         try:
             # A retry needs new steps, because the old ones are in the stored message.
             with durable(self._task, name=turn.retry_id):
                 listen(events.add_live)
-                async with _closing(adapter.run_stream_native(**self._options)) as run:
+                async with closing(adapter.run_stream_native(**options)) as run:
                     async for event in run:
                         events.add(event)
         finally:
-            events.queue.put_nowait(None)
-            await copying
-
-    async def _copy(self, adapter: VercelAIAdapter[Any, Any], events: _Events, turn: Turn) -> None:
-        """Converts the events to chunks. It sees no exception, whose text would become a chunk."""
-        is_over = has_result = False
-
-        async def taken() -> AsyncIterator[NativeEvent]:
-            nonlocal is_over, has_result
-            shown: ai.ModelResponseOrigin | None = None
-            while (event := await events.queue.get()) is not None:
-                if isinstance(event, ai.PartStartEvent) and (origin := event.origin):
-                    if (
-                        shown
-                        and shown.run_step == origin.run_step
-                        and shown.attempt < origin.attempt
-                    ):
-                        # A fallback replaces the response. The page reloads the answer at its end.
-                        turn.stream.chunks().append({"type": "reset-step"})
-                    shown = origin
-                has_result = isinstance(event, ai.AgentRunResultEvent)
-                yield event
-            is_over = True
-
-        async with _closing(adapter.transform_stream(taken())) as chunks:
-            async for each in chunks:
-                if is_over and not has_result:
-                    return
-                if (kind := getattr(each, "type", None)) in ("start", "done"):
-                    continue
-                chunk = _as_json(each)
-                if kind == "error":  # The conversion itself has failed.
-                    raise RuntimeError(chunk["errorText"])
-                if kind == "finish":
-                    self.finish_reason = chunk.get("finishReason")
-                turn.stream.add(chunk)
-
-
-def _closing[T](iterator: AsyncIterator[T]) -> aclosing[AsyncGenerator[T]]:
-    return aclosing(cast(AsyncGenerator[T], iterator))
+            events.end()
+            await converting
+        self.finish_reason = converter.finish_reason
 
 
 async def answer_chat(

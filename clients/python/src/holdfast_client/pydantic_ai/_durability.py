@@ -11,7 +11,6 @@ from weakref import WeakKeyDictionary
 import anyio
 import pydantic_ai as ai
 from pydantic_ai import durable_exec as engine
-from pydantic_ai.capabilities import AbstractCapability
 
 from .. import _checks as check
 from .._background.draft import DraftWriter
@@ -92,19 +91,8 @@ def task_outside_steps() -> AsyncTask | None:
 
 
 def listen(on_event: Listener) -> None:
-    """Makes `write_draft` pass its events to this function, until the end of `durable()`.
-
-    It gets none if another capability may change the run's events, for example to redact text.
-    """
+    """Makes `write_draft` pass its events to this function, until the end of `durable()`."""
     _scope.get().on_event = on_event
-
-
-def _has_stream_hook(context: ai.RunContext[Any]) -> bool:
-    leaves: list[AbstractCapability[Any]] = []
-    if context.root_capability is not None:
-        context.root_capability.apply(leaves.append)
-    others = (each for each in leaves if not isinstance(each, HoldfastDurability))
-    return any(each.has_wrap_run_event_stream for each in others)
 
 
 def current_step() -> Step | None:
@@ -329,8 +317,6 @@ class HoldfastDurability(engine.BaseDurabilityCapability[Any]):
         if not self.in_durable_context:
             return await super().wrap_run(ctx, handler=handler)
         scope = _scope.get()
-        if scope.on_event is not None and _has_stream_hook(ctx):
-            scope.on_event = lambda _: None
         async with scope.journal(self.name).running(steps_of(scope.task._run)):
             return await super().wrap_run(ctx, handler=handler)
 

@@ -6,7 +6,7 @@ It follows the SDK's `processUIMessageStream`, for the chunks that the Python wo
 from collections.abc import Iterable
 from typing import Any
 
-from .._calls import calls_by_id, can_come_from_tool, id_of, is_call
+from .._calls import approval_of, calls_by_id, can_come_from_tool, id_of, is_call
 from .._values import Json, Message, Part, only, without
 
 Chunk = Json
@@ -57,6 +57,8 @@ class _Assembler:
         elif kind == "tool-approval-request":
             request = {"state": "approval-requested", "approval": {"id": chunk["approvalId"]}}
             self._calls[chunk["toolCallId"]].update(request)
+        elif kind == "tool-approval-response":
+            self._decide(chunk)
         elif kind == "tool-output-denied":
             self._calls[chunk["toolCallId"]]["state"] = "output-denied"
         elif kind == "start-step":
@@ -105,6 +107,12 @@ class _Assembler:
         if "providerMetadata" in chunk:
             side = "result" if call["state"].startswith("output-") else "call"
             call[f"{side}ProviderMetadata"] = chunk["providerMetadata"]
+
+    def _decide(self, chunk: Chunk) -> None:
+        for call in self._calls.values():
+            if approval_of(call).get("id") == chunk["approvalId"]:
+                approval = call["approval"] | only(chunk, "approved", "reason")
+                call.update(state="approval-responded", approval=approval)
 
     def _add_part(self, chunk: Chunk) -> None:
         part = without(chunk, "transient")
