@@ -432,6 +432,13 @@ def fallback_model(s):
     return s.agent(model=FallbackModel(Model(s), Model(s)))
 
 
+@row(["You get 90 %", ai.ModelHTTPError(503, "mock")], "One.", previewed="90 %")
+def retry_on_model_errors(s):
+    return s.agent(
+        can.RetryOnModelErrors(initial_delay=0.001), models={"other": Model(s, model_name="other")}
+    )
+
+
 @row(Call("look"), "One.")
 def selected_model(s):
     other = Model(s, model_name="other", settings={"temperature": 1})
@@ -441,6 +448,20 @@ def selected_model(s):
 @row([Thought("It is VISA."), "I use VISA.", Call("look")], "It is VISA.", **CARD)
 def response_hook(s):
     return s.agent(MASKING)
+
+
+@row("It is VISA.", **CARD)
+def hook_of_a_dynamic_capability(s):
+    return s.agent(can.DynamicCapability(lambda _: MASKING, id="dynamic"))
+
+
+@row("It is VISA.", **CARD)
+def hook_of_a_wrapped_capability(s):
+    return s.agent(
+        can.PrefixTools(MASKING, "x"),
+        can.Instrumentation(),
+        can.Hooks(event=lambda ctx, event: None),
+    )
 
 
 @hook_row("after_model_request", "It is VISA.", **CARD)
@@ -665,6 +686,11 @@ def enqueued_message(s):
     return s.agent(enqueuing("Hurry."))
 
 
+@row([Call("look"), Call("refund")], "One.")
+def message_enqueued_beside_an_approval(s):
+    return s.agent(enqueuing("Hurry."))
+
+
 @row(Call("look"), "First.", "It is VISA.", stored="First.", **CARD)
 def message_enqueued_for_the_end(s):
     return s.agent(enqueuing("Go on.", priority="when_idle"), MASKING)
@@ -814,6 +840,30 @@ def revoked_capability(s):
     return s.agent(on_demand(), unloading(reloadable=False))
 
 
+@row(LOAD, [Call("weather"), Call("refund")], "One.", refusal="reloadable=False")
+def capability_revoked_beside_an_approval(s):
+    return s.agent(on_demand(), unloading(reloadable=False))
+
+
+@row(
+    LOAD,
+    [Call("weather"), Call("refund")],
+    Call("weather"),
+    "One.",
+    differs=Difference(RESTATED, "<system>|: tools|available"),
+)
+def capability_unloaded_beside_an_approval(s):
+    return s.agent(on_demand(), unloading())
+
+
+@row(Call("weather", {"city": "Atlantis"}), "One.")
+def validator_of_arguments(s):
+    def validate(ctx, city):
+        raise ai.ModelRetry(f"{city} has sunk.")
+
+    return s.agent(tools=[ai.Tool(weather, args_validator=validate)])
+
+
 @row(Call("weather"), "One.")
 def package_mcp(s):
     from fastmcp import FastMCP
@@ -854,6 +904,11 @@ def usage_limit(s):
 # --- Outputs ---
 
 OSLO = Call("final_result", {"name": "Oslo"})
+
+
+@tool
+def specialist(name: str) -> str:
+    return f"{name} says yes."
 
 
 def with_validator(agent, validate):
@@ -903,10 +958,6 @@ def text_output(s):
     differs=Difference(AS_TEXT, "text .*says yes"),
 )
 def output_function(s):
-    @tool
-    def specialist(name: str) -> str:
-        return f"{name} says yes."
-
     return s.agent(output=specialist)
 
 
@@ -940,6 +991,23 @@ def output_that_skips_a_call(s):
 @row([OSLO, Call("look")], later=[OSLO])
 def output_beside_a_call(s):
     return s.agent(output=City, end_strategy="exhaustive")
+
+
+@row(Call("finish"), later=[OSLO], variants=["plain"], refusal="`submit_output` cannot be called")
+def output_that_a_tool_submits(s):
+    async def finish(ctx: ai.RunContext) -> str:
+        await ctx.submit_output("final_result", {"name": "Rome"})
+        return "submitted"
+
+    return s.agent(output=specialist, tools=[finish])
+
+
+@row(OSLO, later=[OSLO], refusal="'final_result' has ui_visibility='private'")
+def private_output_tool(s):
+    def hide(_, tools):
+        return [replace(each, ui_visibility="private") for each in tools]
+
+    return s.agent(can.PrepareOutputTools(hide), output=City)
 
 
 @row('{"name": "Oslo"}', later=['{"name": "Rome"}'])

@@ -2,13 +2,14 @@
 
 import asyncio
 import inspect
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterable, Iterator
+from itertools import takewhile
 from typing import Any, NoReturn
 
 import pydantic_ai as ai
 from pydantic_ai.agent import AbstractAgent
 from pydantic_ai.capabilities import AbstractCapability, ProcessEventStream
-from pydantic_ai.messages import CapabilityLoadDeltaPart
+from pydantic_ai.messages import CapabilityLoadDeltaEvent, CapabilityLoadDeltaPart
 from pydantic_ai.models import ModelRequestContext
 from pydantic_ai.ui import NativeEvent
 
@@ -99,6 +100,17 @@ def _check_visibility(tool: str, visibility: str | None) -> None:
         _refuse(problem, "give the tool to an inner agent, which a public tool calls")
 
 
+def _loads_in(messages: Iterable[ai.ModelMessage]) -> Iterator[CapabilityLoadDeltaPart]:
+    parts = (part for message in messages for part in message.parts)
+    return (part for part in parts if isinstance(part, CapabilityLoadDeltaPart))
+
+
+def _check_reloadable(part: CapabilityLoadDeltaPart) -> None:
+    if part.reloadable is False:
+        problem = f"the capability {', '.join(part.unloaded)!r} was unloaded with reloadable=False"
+        _refuse(problem, "store that fact yourself, and filter its tools with PrepareTools")
+
+
 class _Watcher(AbstractCapability[Any]):
     """Reports each accepted response, and refuses the features that a chat cannot store."""
 
@@ -115,13 +127,22 @@ class _Watcher(AbstractCapability[Any]):
         self, ctx: ai.RunContext[Any], request_context: ModelRequestContext
     ) -> ModelRequestContext:
         self._note_stream_hooks(ctx)
-        for tool in request_context.model_request_parameters.function_tools:
+        parameters = request_context.model_request_parameters
+        for tool in *parameters.function_tools, *parameters.output_tools:
             _check_visibility(tool.name, tool.ui_visibility)
-        for part in (part for message in ctx.messages for part in message.parts):
-            if isinstance(part, CapabilityLoadDeltaPart) and part.reloadable is False:
-                problem = f"the capability {part.unloaded[0]!r} was unloaded with reloadable=False"
-                _refuse(problem, "store that fact yourself, and filter its tools with PrepareTools")
+        for part in _loads_in(ctx.messages):
+            _check_reloadable(part)
         return request_context
+
+    async def after_run(
+        self, ctx: ai.RunContext[Any], *, result: ai.AgentRunResult[Any]
+    ) -> ai.AgentRunResult[Any]:
+        """No event reports a capability that was loaded or unloaded after the last response."""
+        ending = takewhile(lambda each: each.kind == "request", reversed(result.new_messages()))
+        for part in _loads_in(reversed([*ending])):
+            _check_reloadable(part)
+            self._events.add(CapabilityLoadDeltaEvent(part=part))
+        return result
 
     async def before_node_run(self, ctx: ai.RunContext[Any], *, node: Any) -> Any:
         self._note_stream_hooks(ctx)
