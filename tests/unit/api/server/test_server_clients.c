@@ -285,18 +285,18 @@ static void a_client_that_never_reads_is_cut_off(void **state)
     static const char request[] = "GET /big HTTP/1.1\r\n" HOST "\r\n";
     struct connection_times times = server_patient_times();
     struct server *server;
-    unsigned sent = 0;
+    struct patience patience = patience_start();
     int fd;
 
     (void)state;
     times.write_ms = 100;
     server = server_start(&(struct server_options){.times = &times});
     fd = client_connect(server_port(server));
-    while (sent < 2048 && send(fd, request, sizeof(request) - 1, MSG_NOSIGNAL) > 0) {
-        sent++;
+    for (unsigned sent = 1; send(fd, request, sizeof(request) - 1, MSG_NOSIGNAL) > 0; sent++) {
         assert_int_equal(client_ask(server_port(server), LIVEZ), 200);
+        /* A fast machine sends them all within the server's time limit. */
+        assert_true(sent < 2048 || patience_pause(&patience, 0));
     }
-    assert_true(sent < 2048);
     assert_int_equal(close(fd), 0);
     server_stop(server);
 }
