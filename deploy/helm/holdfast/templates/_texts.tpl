@@ -8,6 +8,12 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 app.kubernetes.io/component: standby
 {{- end }}
 
+{{- define "holdfast.endpoints" -}}
+{{- range $i := until (int .Values.voters) -}}
+{{ if $i }},{{ end }}https://{{ $.Release.Name }}-{{ $i }}.{{ $.Release.Name }}-peers.{{ $.Release.Namespace }}:7080
+{{- end }}
+{{- end }}
+
 {{- define "holdfast.no-image" }}
 
 "image" is missing: build the image in a clone of the Holdfast repository and push it to your registry.

@@ -1,8 +1,4 @@
 {{- $name := .Release.Name }}
-{{- $endpoints := list (printf "https://%s:7080" $name) }}
-{{- range $i := until (int .Values.voters) }}
-{{- $endpoints = append $endpoints (printf "https://%s-%d.%s-peers:7080" $name $i $name) }}
-{{- end }}
 # For "helm test". It does not have the labels of the nodes, or the services would send requests to it.
 apiVersion: v1
 kind: Pod
@@ -19,7 +15,7 @@ spec:
       image: {{ .Values.image | quote }}
       command: [/usr/bin/holdfast, check]
       args:
-        - --endpoint={{ join "," $endpoints }}
+        - --endpoint=https://{{ $name }}:7080,{{ include "holdfast.endpoints" . }}
         - --namespace={{ .Values.testNamespace | default "default" }}
         - --token-file=/secret/{{ $name }}-test/token
         - --ca=/secret/{{ $name }}-test/ca.pem
