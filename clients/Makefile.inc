@@ -160,6 +160,7 @@ clients_tests = \
 	tests/console/full/waiting.test.js \
 	tests/console/full/ways-in.test.js \
 	tests/console/full/writes.test.js \
+	tests/faults/platform/test_pauses \
 	tests/released/test_clients \
 	tests/released/test_helpers \
 	tests/released/test_stored_data \

@@ -66,7 +66,8 @@ static int connect_in_time(struct connection_times *times, struct server **serve
         assert_true(times->head_ms < PATIENCE_MS);
         *server = server_start(&(struct server_options){.times = times});
         fd = client_connect(server_port(*server));
-        if (send(fd, LIVEZ, strlen(LIVEZ), MSG_NOSIGNAL) > 0 && client_answer(fd, &answers) == 200) {
+        if (send(fd, LIVEZ, strlen(LIVEZ), MSG_NOSIGNAL) > 0 &&
+            client_answer(fd, &answers) == 200) {
             buffer_close(&answers.bytes);
             return fd;
         }
