@@ -22,6 +22,7 @@ __all__ = [
     "Cluster",
     "empty_client",
     "erase",
+    "frozen",
     "rounds",
     "take_port",
     "until",
@@ -44,6 +45,15 @@ def until(condition):
         assert time.monotonic() < end, "the condition did not come true"
         time.sleep(0.02)
     return value
+
+
+@contextmanager
+def frozen(node):
+    node.process.send_signal(signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        node.process.send_signal(signal.SIGCONT)
 
 
 def erase(hf, user_id):

@@ -9,7 +9,7 @@ from contextlib import contextmanager, suppress
 
 import pytest
 
-from cluster import rounds, until
+from cluster import PATIENCE_S, frozen, rounds, until
 from holdfast_client import Fenced, NotFound, PreconditionFailed
 
 CLUSTER = {"size": 3, "secure": True}
@@ -53,6 +53,36 @@ def test_rule_3_each_call_is_executed_once(cluster, caplog):
     while "items/counter" not in caplog.text:  # Only the clients of the node that dies retry.
         count += repeat(cluster, 6, step)
     assert hf.items.get("counter").value == 5 * count
+
+
+def test_rule_3_each_call_is_executed_once_if_a_second_node_freezes_during_the_first(cluster):
+    sums, is_over = [], threading.Event()
+
+    def work(loop):
+        hf = cluster.client(deadline_ms=1000 * PATIENCE_S)
+        while not is_over.wait(0.02):
+            add = (hf.as_async() if loop % 2 else hf).items.add("frozen", 1)
+            sums.append(asyncio.run(add) if loop % 2 else add)
+
+    def await_progress():
+        count = len(sums)
+        until(lambda: len(sums) > count + 12)
+
+    with ThreadPoolExecutor(6) as threads:
+        loops = threads.map(work, range(6))
+        try:
+            for _ in range(rounds(1, 5)):
+                await_progress()
+                first = cluster.leader()
+                with frozen(first):
+                    await_progress()
+                    with frozen(next(node for node in cluster.nodes if node is not first)):
+                        time.sleep(0.5)
+            await_progress()
+        finally:
+            is_over.set()
+        list(loops)
+    assert sorted(sums) == [*range(1, cluster.client().items.get("frozen").value + 1)]
 
 
 def test_rule_10_a_client_reads_its_own_writes_on_any_node(cluster):

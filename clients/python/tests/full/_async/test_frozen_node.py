@@ -1,31 +1,35 @@
 """An application without options goes on while the node that it uses is frozen. Over TLS."""
 
-import signal
+import base64
+import json
+import subprocess
+import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import aclosing, contextmanager
+from contextlib import aclosing
 from queue import SimpleQueue
 
 import pytest
 
-from cluster import PATIENCE_S, rounds
-from holdfast_client import Draft, _attempts, _cluster, _silence, new_id
+from cluster import PATIENCE_S, frozen, rounds
+from holdfast_client import Draft, Event, Open, _attempts, _cluster, _silence, new_id
 from servers import resolve_to
 
 CLUSTER = {"size": 3, "secure": True}
 ABANDONED = "another node reports that this one is silent"
 
 
-@contextmanager
-def frozen(node):
-    node.process.send_signal(signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        node.process.send_signal(signal.SIGCONT)
+@pytest.fixture
+def without_time_limits(monkeypatch, caplog):
+    """Clients begin at their first endpoint, and leave it only on the word of another node."""
+    monkeypatch.setattr(_attempts, "FIRST_LIMIT_MS", 2000 * PATIENCE_S)
+    monkeypatch.setattr(_silence, "SILENCE_MS", 2000 * PATIENCE_S)
+    monkeypatch.setattr(_silence, "MISSED_HEARTBEATS", 2 * PATIENCE_S)
+    monkeypatch.setattr(_cluster, "pick", lambda count: 0)
+    caplog.set_level("INFO", "holdfast_client")
 
 
-def connect(cluster, endpoints):
-    return cluster.client(endpoints=endpoints, deadline_ms=1000 * PATIENCE_S).as_async()
+def connect(cluster, endpoints, **options):
+    return cluster.client(endpoints=endpoints, deadline_ms=1000 * PATIENCE_S, **options).as_async()
 
 
 def nodes_from(cluster, role):
@@ -40,14 +44,9 @@ async def read_until(frames, part):
 
 
 @pytest.mark.parametrize("role", ["leader", "follower"][: rounds(1, 2)])
-async def test_each_activity_leaves_on_the_word_of_another_node(cluster, monkeypatch, caplog, role):
+@pytest.mark.usefixtures("without_time_limits")
+async def test_each_activity_leaves_on_the_word_of_another_node(cluster, caplog, role):
     nodes = nodes_from(cluster, role)
-    # No time limit ends a wait.
-    monkeypatch.setattr(_attempts, "FIRST_LIMIT_MS", 2000 * PATIENCE_S)
-    monkeypatch.setattr(_silence, "SILENCE_MS", 2000 * PATIENCE_S)
-    monkeypatch.setattr(_silence, "MISSED_HEARTBEATS", 2 * PATIENCE_S)
-    monkeypatch.setattr(_cluster, "pick", lambda count: 0)
-    caplog.set_level("INFO", "holdfast_client")
     caller, waiter, reader, drafter, poller = (
         connect(cluster, [node.url for node in nodes]) for _ in range(5)
     )
@@ -82,6 +81,41 @@ async def test_each_activity_leaves_on_the_word_of_another_node(cluster, monkeyp
     assert await connect(cluster, nodes[0].url).items.add(id, 1) == 2
     assert f"{nodes[0].url}: {ABANDONED}" in caplog.text
     assert "no response in time" not in caplog.text and started.empty()
+
+
+def admit_user(cluster, user_id):
+    """Returns a JWT with which the user can reach only their own sessions."""
+    key, public = cluster.directory / "issuer.key", cluster.directory / "issuer.pem"
+    subprocess.run(["openssl", "genrsa", "-out", key, "2048"], check=True)
+    subprocess.run(["openssl", "rsa", "-in", key, "-pubout", "-out", public], check=True)
+    local = "-e", cluster.nodes[0].directory, "-t", f"{PATIENCE_S}s"
+    flags = "--issuer=app", "--audience=app", f"--keys={public}"
+    cluster.cli(*local, "issuer", "create", "app", "own:default", *flags)
+
+    def encode(data):
+        return base64.urlsafe_b64encode(data).rstrip(b"=")
+
+    claims = {"iss": "app", "aud": "app", "sub": user_id, "exp": int(time.time()) + 3600}
+    text = b".".join(encode(json.dumps(part).encode()) for part in ({"alg": "RS256"}, claims))
+    signature = subprocess.check_output(["openssl", "dgst", "-sha256", "-sign", key], input=text)
+    return (text + b"." + encode(signature)).decode()
+
+
+@pytest.mark.usefixtures("without_time_limits")
+async def test_a_users_token_is_enough_to_ask_another_node(cluster):
+    token, nodes = admit_user(cluster, "ann"), nodes_from(cluster, "follower")
+    urls = [node.url for node in nodes]
+    server, user = connect(cluster, urls[1:]), connect(cluster, urls, token=lambda: token)
+    session = await server.sessions.create(user_id="ann")
+
+    async with aclosing(user.sessions.follow(session.id)) as frames:
+        assert await anext(frames) == Open()
+        with frozen(nodes[0]):
+            await server.sessions.append(session.id, [{"type": "t", "data": 1}])
+            while not isinstance(frame := await anext(frames), Event):
+                assert frame == Open()
+
+    assert (frame.seq, frame.data) == (1, 1)
 
 
 async def test_a_name_with_several_addresses_leads_past_the_frozen_one(cluster, monkeypatch):
