@@ -6,6 +6,8 @@ bench=$top/clients/typescript/bench/overload
 latest_start_ms=2000
 most_attempts=3
 backlog_seconds=4
+stored_field=9 # The figure "in the burst: stored".
+declare -A capacities=()
 declare -A titles=([plain]='without TLS' [tls]='with TLS' [python]='Python workers, without TLS' [python-tls]='Python workers, with TLS')
 
 # start_cluster PART holdfast|earlier: start three empty nodes, and export the environment for their clients. Set
@@ -37,11 +39,14 @@ start_small_cluster() {
 
 node_pids() { (IFS=, && echo "${pids[*]}"); }
 
-# measure_capacity PART: set $capacity to the answers per second that this build sustains when throttled. The burst for
-# the earlier build is based on the same value.
+# measure_capacity PART: set $capacity to the answers per second that this build sustains when throttled. With an earlier
+# build, the first round's value is kept, so that all bursts of both builds have the same load.
 measure_capacity() {
+    capacity=${capacities[$1]:-}
+    [[ -z $earlier || -z $capacity ]] || return 0
     start_small_cluster "$1" holdfast
     capacity=$(node "$bench/capacity.js" "$(node_pids)" $share "${phase_seconds[0]}")
+    capacities[$1]=$capacity
     end_nodes KILL 2>/dev/null # Hide the shell's messages about killed jobs.
 }
 
@@ -87,6 +92,8 @@ print_burst() {
         'errors: '{quota-exceeded,Unavailable,OutcomeUnknown,other}'|0' "OutcomeUnknown, % of the burst's turns|1" \
         {timeouts,connections}' per turn|2' 'locks lost, of 6|0' 'tasks lost|0' 'repeated model calls|0' \
         'commands: '{started,failed}'|0' 'runs repeated for a late start|0'
+    [ -z "$earlier" ] || printf '\nQuestions stored in the burst, divided by those of the earlier build: %s.\n' \
+        "$(ratio_and_range "$work/$1"-{holdfast,earlier}.figures $stored_field)"
 }
 
 # measure_kill holdfast|earlier: kill the leader while $streams streams are open, and save the figures.
