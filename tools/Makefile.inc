@@ -47,6 +47,7 @@ EXTRA_DIST += \
 	tools/compare/large \
 	tools/compare/lib \
 	tools/compare/modes \
+	tools/compare/pauses \
 	tools/compare/regions \
 	tools/compare/report \
 	tools/compare/throttle.py \

@@ -37,6 +37,10 @@ class Table:
             say(f"{column}: {row}: {_number(value)}")
             self._rows.setdefault(row, {}).setdefault(column, []).append(value)
 
+    def add_row(self, row: str, figures: dict[str, float]) -> None:
+        for column, value in figures.items():
+            self.add(column, {row: value})
+
     def show(self, columns: list[str], title: str = "", *, has_ratios: bool = True) -> None:
         others = columns[1:] if has_ratios else []
         ratios = ["ratio" if len(others) == 1 else f"ratio to {column}" for column in others]

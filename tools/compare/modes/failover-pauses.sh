@@ -4,50 +4,13 @@
 
 pauses=$top/clients/typescript/bench/pauses
 
-# measure_client_pauses leader|follower SIGNAL: connect a TypeScript and a Python application to a node with this role,
-# send SIGNAL to that node, and save the longest pauses that the applications report.
-measure_client_pauses() {
-    local ended endpoints client
-    local -A applications
-    start_fresh holdfast
-    ended=$(leader)
-    [ "$1" = leader ] || ended=$((ended % 3 + 1))
-    endpoints=http://127.0.0.1:${api[ended]},$(without_node "$holdfast_endpoints" "$ended")
-    node "$pauses/application.js" "$endpoints" >"$work/TypeScript.out" &
-    applications[TypeScript]=$!
-    PYTHONPATH=$top/clients/python/src "$python" "$top/clients/python/bench/pauses.py" "$endpoints" >"$work/Python.out" &
-    applications[Python]=$!
-    pids+=("${applications[@]}")
-    for client in TypeScript Python; do
-        await "the $client application did not start" "$work/$client.out" grep -x ready "$work/$client.out"
-    done
-    end_node "$2" "$ended"
-    kill -USR2 "${applications[@]}"
-    for client in TypeScript Python; do
-        wait "${applications[$client]}" || die "the $client application failed"
-        tail -n 1 "$work/$client.out" >>"$work/pauses.$1.$2.$client"
-        say "$client, SIG$2 of a $1: pauses of $(tail -n 1 "$work/$client.out") ms"
-        rm "$work/$client.out"
-    done
-    end_nodes KILL 2>/dev/null # Hide the shell's messages about killed jobs.
-}
-
+# Measure the pauses of each client library and of the rivals, with the Python package tools/compare/pauses.
 compare_client_pauses() {
-    local failures=({leader,follower}.{KILL,STOP}) round failure client field
+    [ -x "$build/tools/compare/bench-wan" ] || die "$build/tools/compare/bench-wan does not exist; build first"
+    command -v redis-server >/dev/null || die 'redis-server is missing (apt-get install redis-server)'
     [ -n "$python" ] || install_python_packages
-    install_client
-    for round in $(seq "$rounds"); do
-        for failure in "${failures[@]}"; do measure_client_pauses "${failure%.*}" "${failure#*.}"; done
-    done
-    printf "\n| longest pause if the client's node fails, %s times, ms | client | calls | tasks | tokens |\n" "$rounds"
-    echo '| --- | --- | --- | --- | --- |'
-    for failure in "${failures[@]}"; do
-        for client in TypeScript Python; do
-            printf '| %s: %s | %s |' "${failure%.*}" "${endings[${failure#*.}]}" $client
-            for field in 1 2 3; do printf ' %s |' "$(median_and_range "$work/pauses.$failure.$client" $field)"; done
-            echo
-        done
-    done
+    install_client "$top/clients/typescript/bench"
+    run_package pauses --rounds "$rounds" --python "$python" --etcd "$with_etcd"
 }
 
 # start_browser NAME BUILD TREE: start the browser measurement in the background, for this build and source tree.

@@ -20,12 +20,13 @@ def _encode(value: object) -> str:
 class Etcd(System):
     title = "etcd"
     has_standby_reads = False
+    extra_flags: Sequence[str] = ()
 
     def _start(self, node: int, members: Sequence[int], state: str) -> None:
         client_url = f"http://{address(node)}:{API_PORT}"
         flags = [
             f"--name=n{node}",
-            f"--data-dir={self._directory}/n{node}",
+            f"--data-dir={self.directory}/n{node}",
             f"--listen-client-urls={client_url},http://127.0.0.1:{API_PORT}",
             f"--advertise-client-urls={client_url}",
             f"--listen-peer-urls={_peer_url(node)}",
@@ -34,7 +35,7 @@ class Etcd(System):
             f"--initial-cluster-state={state}",
             "--strict-reconfig-check=false",  # Otherwise etcd refuses new members in its first 5 s.
         ]
-        self._launch(node, ["etcd", *flags])
+        self.launch(node, ["etcd", *flags, *self.extra_flags])
 
     def start_voters(self) -> None:
         for node in VOTERS:

@@ -22,18 +22,18 @@ class Holdfast(System):
     def _start(self, node: int, *flags: str) -> None:
         identity = [
             f"--name=n{node}",
-            f"--data-dir={self._directory}/n{node}",
+            f"--data-dir={self.directory}/n{node}",
             f"--api-address={address(node)}:{API_PORT}",
             f"--peer-address={address(node)}:{PEER_PORT}",
         ]
-        self._launch(node, [self._build / "holdfastd", *identity, self._security_flag(), *flags])
+        self.launch(node, [self._build / "holdfastd", *identity, self._security_flag(), *flags])
 
     def start_voters(self) -> None:
         members = ",".join(f"n{node}={address(node)}:{PEER_PORT}" for node in VOTERS)
         for node in VOTERS:
             self._start(node, f"--initial-cluster={members}")
         for node in VOTERS:
-            wait_until(f"n{node} is ready", Api(self._directory / f"n{node}").is_ready)
+            wait_until(f"n{node} is ready", Api(self.directory / f"n{node}").is_ready)
 
     def start_standby(self) -> None:
         self._start(STANDBY, f"--join={address(VOTERS[0])}:{API_PORT}", "--role=standby")
@@ -67,12 +67,12 @@ class EncryptedHoldfast(Holdfast):
     title = "Holdfast, TLS"
 
     def _security_flag(self) -> str:
-        return f"--authority={self._directory}/authority.pem"
+        return f"--authority={self.directory}/authority.pem"
 
     def start_voters(self) -> None:
         holdfast = self._build / "holdfast"
-        run([holdfast, "tls", "new", self._directory / "authority.pem"])
+        run([holdfast, "tls", "new", self.directory / "authority.pem"])
         super().start_voters()
-        run([holdfast, "-e", self._directory / "n1", "token", "set", "anonymous", "admin"])
+        run([holdfast, "-e", self.directory / "n1", "token", "set", "anonymous", "admin"])
         for node in VOTERS:
             wait_until(f"n{node} needs no token", partial(request, node, "GET", "/v1/cluster"))

@@ -13,6 +13,7 @@ import shutil
 import subprocess
 from collections.abc import Iterable
 from pathlib import Path
+from typing import Literal
 
 SUBNET = "10.77.0"
 MTU = 9000  # Jumbo frames, as in cloud networks. They also leave more CPU time for the nodes.
@@ -119,6 +120,10 @@ class Sites:
         for one, other in itertools.product(some or [0], others or [0]):
             self._command(f"line {one} {other} {values}")
             self._command(f"line {other} {one} {values}")
+
+    def set_hub_link(self, site: int, state: Literal["up", "down"]) -> None:
+        """Connect the site to the calling thread's namespace, or drop all packets between them."""
+        _ip([], f"link set site{site} {state}")
 
     def lost_packets(self) -> int:
         return self._command("lost 0 0")

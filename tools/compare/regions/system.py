@@ -6,7 +6,9 @@ import dataclasses
 import http.client
 import json
 import shutil
+import signal
 import subprocess
+import tempfile
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -67,25 +69,48 @@ def wait_until(what: str, condition: Callable[[], object], interval_s: float = 0
     raise Failed(f"waited {PATIENCE_S} s until {what}{cause}")
 
 
-class System(abc.ABC):
-    title: str
-    has_standby_reads: bool  # Whether a standby serves linearizable reads.
+class Servers:
+    """At most one process at each site, and a directory for their data and logs."""
 
-    def __init__(self, sites: Sites, build: Path, work: Path) -> None:
+    def __init__(self, sites: Sites, work: Path) -> None:
         self.sites = sites
-        self._build = build
-        self._directory = work / "nodes"
-        self._directory.mkdir()
+        self.directory = Path(tempfile.mkdtemp(dir=work))
         self._processes: dict[int, subprocess.Popen[bytes]] = {}
+        self._commands: dict[int, Command] = {}
 
-    def _launch(self, node: int, command: Command) -> None:
-        with (self._directory / f"n{node}.log").open("a") as log:
+    def launch(self, node: int, command: Command) -> None:
+        self._commands[node] = command
+        with (self.directory / f"n{node}.log").open("a") as log:
             self._processes[node] = subprocess.Popen(
                 command_line([*self.sites.wrapper(node), *command]),
                 stdout=log,
                 stderr=log,
                 start_new_session=True,
             )
+
+    def kill(self, node: int, number: signal.Signals = signal.SIGKILL) -> None:
+        self._processes[node].send_signal(number)
+
+    def restart(self, node: int) -> None:
+        self.kill(node)
+        self._processes[node].wait()
+        self.launch(node, self._commands[node])
+
+    def close(self) -> None:
+        for node in self._processes:
+            self.kill(node)
+        for process in self._processes.values():
+            process.wait()
+        shutil.rmtree(self.directory)
+
+
+class System(Servers, abc.ABC):
+    title: str
+    has_standby_reads: bool  # Whether a standby serves linearizable reads.
+
+    def __init__(self, sites: Sites, build: Path, work: Path) -> None:
+        super().__init__(sites, work)
+        self._build = build
 
     @abc.abstractmethod
     def start_voters(self) -> None:
@@ -127,13 +152,3 @@ class System(abc.ABC):
             return True
 
         wait_until(f"n{node} accepts a write", write)
-
-    def kill(self, node: int) -> None:
-        self._processes[node].kill()
-
-    def close(self) -> None:
-        for node in self._processes:
-            self.kill(node)
-        for process in self._processes.values():
-            process.wait()
-        shutil.rmtree(self._directory)

@@ -15,7 +15,7 @@ PARTS = {
     "memory": f"{COMPARE} memory",
     "load": f"{COMPARE} load --rounds 5 --seconds 2",
     "failover": f"{COMPARE} failover --parts kill,stop",
-    "pauses": f"{COMPARE} failover --parts clients",
+    "pauses": f"{COMPARE} failover --parts clients --rounds 10",
     "browser": f"{COMPARE} failover --parts browser --rounds 3",
     "overload": f"{COMPARE} overload --phases 10,15,30,45",
     "bursts": f"{COMPARE} answers",

@@ -29,6 +29,10 @@ ENDINGS = {
     "frozen": "it stands still, as if its machine were gone",
 }
 
+SILENT_FAILURES = "frozen", "power loss", "cut off from its peers"
+CLIENTS = "TypeScript", "Python, blocking", "Python, asyncio"
+FETCH = "a reader with `fetch`"
+
 
 def from_parts(*parts: str) -> Callable[[Callable[..., Rows]], None]:
     """Registers the decorated function as a table. It is called with the outputs of these parts."""
@@ -59,10 +63,6 @@ def _answer_runs(bursts: Output, steady: Output) -> Iterator[tuple[str, str, Out
 
 def _failover(output: Output, setup: str, ending: str) -> str:
     return output.cell(f"{setup}: {ENDINGS[ending]}", "median (range)")
-
-
-def _pause_row(role: str, ending: str, client: str) -> str:
-    return f"{role}: {ENDINGS[ending]} | {client}"
 
 
 def _large_systems(output: Output) -> tuple[str, str]:
@@ -310,23 +310,43 @@ def failover(output: Output) -> Rows:
         yield title, *(_failover(output, setup, ending) for setup in setups)
 
 
-def _pauses(output: Output, role: str) -> Rows:
-    columns = "calls", "tasks", "tokens"
+def _pauses(output: Output, cases: Sequence[str]) -> Rows:
+    columns = "calls", "tasks", "tokens", "`tasks.wait()`", "a lock's renewal"
     yield "longest pause if the client's node fails, ms", "client", *columns
-    for ending in ENDINGS:
-        for title, client in (f"{ending} {role}", "TypeScript"), ("", "Python"):
-            row = _pause_row(role, ending, client)
-            yield title, client, *(output.cell(row, column) for column in columns)
+    for case in cases:
+        for client in CLIENTS:
+            cells = (output.cell(f"{case}: {client} |", column) for column in columns)
+            yield case if client == CLIENTS[0] else "", client, *cells
+        if case.startswith("leader") and not case.endswith("TLS"):
+            yield "", FETCH, "", "", output.cell(f"{case}: {FETCH} |", "tokens"), "", ""
 
 
-@from_parts("pauses", "browser")
-def pauses(clients: Output, browser: Output) -> Rows:
-    yield from _pauses(clients, "leader")
+@from_parts("pauses")
+def pauses(output: Output) -> Rows:
+    return _pauses(output, [f"leader, {failure}" for failure in ("killed", *SILENT_FAILURES)])
+
+
+@from_parts("pauses")
+def rival_pauses(output: Output) -> Rows:
+    columns = "writes", "subscription"
+    yield "longest pause if the leader freezes, ms", *columns
+    ours = (output.cell("leader, frozen: TypeScript |", each) for each in ("calls", "tokens"))
+    yield "Holdfast, defaults", *ours
+    for system, client in (r"Redis [\d.]+", "Sentinel and ioredis"), (ETCD, "etcd3"):
+        for settings in "defaults", "tuned":
+            row = f"{output.find(system)}, {settings}"
+            cells = (output.cell(row, column) for column in columns)
+            title = row.replace(",", f" with {client},")
+            yield title, *(cell.replace("45 000", "over 45 000") for cell in cells)
+
+
+@from_parts("browser")
+def browser_pauses(output: Output) -> Rows:
+    yield "the chat example in Chromium, behind HAProxy", "longest pause of tokens, ms"
     for role in "leader", "follower":
         row = f"holdfast, {role}"
-        title = f"frozen {role}, {browser.cell(row, 'freezes')} times"
-        pause = figure([1000 * seconds for seconds in browser.numbers(row, "longest pause, s")])
-        yield title, "the chat example in Chromium, behind HAProxy", "", "", pause
+        title = f"frozen {role}, {output.cell(row, 'freezes')} times"
+        yield title, figure([1000 * seconds for seconds in output.numbers(row, "longest pause, s")])
 
 
 @from_parts("overload")
@@ -423,8 +443,9 @@ def stages(bursts: Output, steady: Output) -> Rows:
 
 
 @from_parts("pauses")
-def follower_pauses(output: Output) -> Rows:
-    return _pauses(output, "follower")
+def more_pauses(output: Output) -> Rows:
+    followers = [f"follower, {failure}" for failure in ("killed", *SILENT_FAILURES)]
+    return _pauses(output, [*(f"leader, {each}, with TLS" for each in SILENT_FAILURES), *followers])
 
 
 @from_parts("load")
