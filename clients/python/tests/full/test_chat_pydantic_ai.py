@@ -144,7 +144,8 @@ def test_the_model_gets_the_providers_state_only_of_answers_whose_responses_have
         assert chat.last()[-1] == "Half and three"
         chat.ask("four")
     searches = [each for each in assistant.prompts[-1] if each.startswith("builtin-tool-call")]
-    assert searches == ["builtin-tool-call: whole"]
+    hint = "does Pydantic AI still use the two members that _chat_history.Adapter overrides?"
+    assert searches == ["builtin-tool-call: whole"], hint
 
 
 def test_a_page_cannot_name_a_private_file_in_the_output_of_its_tool(hf, assistant):
