@@ -5,6 +5,7 @@
  * the member is silent, or after WAIT_MS. The waiting questions of a thread share one timer. */
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "api/input/input.h"
 #include "api/streams/handlers.h"
@@ -12,8 +13,8 @@
 #include "base/core/memory.h"
 #include "base/text/hex.h"
 
-#define WAIT_MS 20000U
-#define TICK_MS 50U
+#define WAIT_MS        20000U
+#define LEAST_PAUSE_MS 25U
 /* Members report every 100 ms, so a healthy one would seem silent with a shorter timeout. */
 #define LEAST_TIMEOUT_MS 150U
 
@@ -21,6 +22,7 @@
 struct silences {
     struct api_thread *thread;
     struct deadline tick;
+    uint64_t due_ms; /* Of @tick; UINT64_MAX if it is not armed. */
     struct queue questions;
 };
 
@@ -52,41 +54,46 @@ static bool can_witness(const struct node_status *status, uint64_t timeout_ms)
     return status->causes == 0 && hears_leader && 2 * n_heard > n_voters;
 }
 
-static void answer(struct question *question, uint64_t silent_ms)
+/* The time since the member whose id begins with @prefix was heard; 0 if it is unknown. */
+static uint64_t unheard_ms(const struct node_status *status, uint32_t prefix)
 {
-    if (!question->is_answered) {
-        question->is_answered = true;
-        question->silent_ms = silent_ms;
-        body_source_resume(&question->source);
-    }
-}
-
-/* Returns how long the member whose id begins with @prefix has been silent, or 0 if this node
- * cannot vouch for that. The others must have been heard within one timeout, and the member not
- * within two. That gap keeps a node that is being cut off from blaming the peer that it has lost
- * first. */
-static uint64_t witnessed_ms(const struct node_status *status, uint32_t prefix)
-{
-    uint64_t timeout_ms = status->election_timeout_ms > LEAST_TIMEOUT_MS
-                              ? status->election_timeout_ms
-                              : LEAST_TIMEOUT_MS;
-
     for (unsigned i = 0; i < status->n_members; i++) {
         if (status->members[i].id >> 32 == prefix) {
-            uint64_t silent_ms = node_member_silent_ms(&status->members[i]);
-
-            return silent_ms > 2 * timeout_ms && can_witness(status, timeout_ms) ? silent_ms : 0;
+            return node_member_silent_ms(&status->members[i]);
         }
     }
     return 0;
 }
 
+/* Make sure that the questions are checked again at @due_ms or earlier. */
+static void check_at(struct silences *all, uint64_t due_ms)
+{
+    if (due_ms < all->due_ms) {
+        all->due_ms = due_ms;
+        deadline_disarm(&all->tick);
+        deadlines_arm(&all->thread->deadlines, &all->tick, due_ms - api_now_ms(all->thread));
+    }
+}
+
+/* Answer the question, or schedule a check for when that could be possible.
+ *
+ * The others must have been heard within one timeout, and the member not within two. That gap keeps
+ * a node that is being cut off from blaming the peer that it has lost first. */
 static void check(struct question *question, const struct node_status *status)
 {
-    uint64_t silent_ms = witnessed_ms(status, question->member);
+    uint64_t timeout_ms = MAX(status->election_timeout_ms, LEAST_TIMEOUT_MS);
+    uint64_t silent_ms = unheard_ms(status, question->member);
+    uint64_t now_ms = api_now_ms(question->all->thread);
+    bool is_silent = silent_ms > 2 * timeout_ms && can_witness(status, timeout_ms);
 
-    if (silent_ms > 0 || api_now_ms(question->all->thread) >= question->end_ms) {
-        answer(question, silent_ms);
+    if (is_silent || now_ms >= question->end_ms) {
+        question->is_answered = true;
+        question->silent_ms = is_silent ? silent_ms : 0;
+        body_source_resume(&question->source);
+    } else {
+        uint64_t left_ms = 2 * timeout_ms - MIN(silent_ms, 2 * timeout_ms);
+
+        check_at(question->all, MIN(now_ms + MAX(left_ms + 1, LEAST_PAUSE_MS), question->end_ms));
     }
 }
 
@@ -95,11 +102,15 @@ static void on_tick(struct deadline *tick)
     struct silences *all = CONTAINER_OF(tick, struct silences, tick);
     const struct node_status *status = api_fresh_node_status(all->thread);
 
+    all->due_ms = UINT64_MAX;
     for (struct link *link = queue_first(&all->questions); link != nullptr;
          link = queue_next(&all->questions, link)) {
-        check(CONTAINER_OF(link, struct question, link), status);
+        struct question *question = CONTAINER_OF(link, struct question, link);
+
+        if (!question->is_answered) {
+            check(question, status);
+        }
     }
-    deadlines_arm(&all->thread->deadlines, &all->tick, TICK_MS);
 }
 
 static enum body_progress read_body(struct body_source *source, size_t, struct buffer *bytes)
@@ -133,8 +144,8 @@ static struct silences *silences_of(struct api_thread *thread)
         thread->silences = memory_new_zeroed(1, sizeof *thread->silences);
         thread->silences->thread = thread;
         thread->silences->tick.on_due = on_tick;
+        thread->silences->due_ms = UINT64_MAX;
         queue_init(&thread->silences->questions);
-        deadlines_arm(&thread->deadlines, &thread->silences->tick, TICK_MS);
     }
     return thread->silences;
 }

@@ -148,6 +148,36 @@ static void a_member_is_named_by_eight_digits(void **state)
     api_refuses(f, "GET", QUESTION "?wait_ms=1", "", nullptr, "invalid-field", "wait_ms");
 }
 
+static uint64_t next_check_ms(struct api_fixture *f)
+{
+    return f->thread.deadlines.armed.first->key - api_now_ms(&f->thread);
+}
+
+static void the_next_check_is_when_a_member_could_be_silent(void **state)
+{
+    struct api_fixture *f = *state;
+    struct node_status *status = begin(f, 3);
+    struct reply *heard;
+    struct reply *late;
+
+    status->election_timeout_ms = 5000;
+    status->members[ASKED].last_contact_ms = 4000;
+    heard = ask(f, SILENCE "0000000b");
+    late = ask(f, QUESTION);
+    assert_true(next_check_ms(f) <= 6001);
+    tick_at(f, api_now_ms(&f->thread));
+    assert_int_equal(next_check_ms(f), 6001);
+
+    status->members[ASKED].last_contact_ms = 10001;
+    status->leader_id = 0;
+    tick_at(f, api_now_ms(&f->thread));
+    assert_int_equal(next_check_ms(f), 25);
+    api_free(late);
+    tick_at(f, api_now_ms(&f->thread));
+    assert_int_equal(next_check_ms(f), 10001);
+    api_free(heard);
+}
+
 static void questions_wait_for_a_silence_for_20_s_or_until_the_node_drains(void **state)
 {
     struct api_fixture *f = *state;
@@ -192,6 +222,7 @@ int main(void)
         TEST(a_member_that_was_never_heard_is_silent_since_it_is_known),
         TEST(only_a_node_of_a_working_cluster_is_a_witness),
         TEST(a_member_is_named_by_eight_digits),
+        TEST(the_next_check_is_when_a_member_could_be_silent),
         TEST(questions_wait_for_a_silence_for_20_s_or_until_the_node_drains),
     };
 
