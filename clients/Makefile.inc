@@ -2,12 +2,16 @@
 
 # The part "default".
 client_tests = \
+	clients/python/tests/_async/test_addresses.py \
 	clients/python/tests/_async/test_calls.py \
 	clients/python/tests/_async/test_conformance.py \
 	clients/python/tests/_async/test_connections.py \
+	clients/python/tests/_async/test_witness.py \
+	clients/python/tests/_sync/test_addresses.py \
 	clients/python/tests/_sync/test_calls.py \
 	clients/python/tests/_sync/test_conformance.py \
 	clients/python/tests/_sync/test_connections.py \
+	clients/python/tests/_sync/test_witness.py \
 	clients/python/tests/test_causes.py \
 	clients/python/tests/test_chat_turn.py \
 	clients/python/tests/test_contract.py \
@@ -53,7 +57,9 @@ EXTRA_DIST += tests/cluster/api/test_console_files.py tests/cluster/api/test_fie
 
 # The suite "clients".
 clients_tests = \
+	clients/python/tests/full/_async/test_frozen_node.py \
 	clients/python/tests/full/_async/test_methods.py \
+	clients/python/tests/full/_sync/test_frozen_node.py \
 	clients/python/tests/full/_sync/test_methods.py \
 	clients/python/tests/full/test_chat_langgraph.py \
 	clients/python/tests/full/test_chat_pydantic_ai.py \
@@ -80,6 +86,7 @@ clients_tests = \
 	clients/python/tests/full/test_openai_agents_runs.py \
 	clients/python/tests/full/test_outage_pages.py \
 	clients/python/tests/full/test_outage_sdks.py \
+	clients/python/tests/full/test_parity_pydantic_ai.py \
 	clients/python/tests/full/test_pydantic_ai.py \
 	clients/python/tests/full/test_pydantic_ai_conformance.py \
 	clients/python/tests/full/test_pydantic_ai_once.py \

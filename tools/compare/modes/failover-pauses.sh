@@ -19,7 +19,8 @@ start_browser() {
     pids+=($!)
 }
 
-# Measure the pauses of examples/chat in a browser. With --earlier, both builds run at once, because they mostly wait.
+# Measure the pauses of examples/chat and of the manual's AI SDK chat in a browser. They run at once, also with --earlier,
+# because they mostly wait.
 compare_browser_pauses() {
     local program pid name role file=$work/browser.role
     for program in chromium haproxy openssl; do
@@ -35,6 +36,8 @@ compare_browser_pauses() {
         start_browser earlier "$earlier" "$work/tree"
     fi
     start_browser holdfast "$build" "$top"
+    HOLDFASTD=$build/holdfastd TMPDIR=$parent node "$pauses/ai-chat.js" $((3 * rounds)) >"$work/ai-chat" &
+    pids+=($!)
     for pid in "${pids[@]}"; do wait "$pid" || die 'the chat in the browser failed'; done
     pids=()
     printf '\n| examples/chat behind HAProxy | freezes | longest pause, s | answers that started again |\n| --- | --- | --- | --- |\n'
@@ -44,5 +47,7 @@ compare_browser_pauses() {
             echo "| $name, $role | $(wc -l <"$file") | $(median_and_range "$file" 1 1) | $(awk '$2 > 1' "$file" | wc -l) |"
         done
     done
+    printf '\n| with a list of nodes | freezes | longest pause, ms |\n| --- | --- | --- |\n'
+    echo "| the AI SDK chat | $(wc -l <"$work/ai-chat") | $(median_and_range "$work/ai-chat" 1) |"
     [ -z "$earlier" ] || printf '\nRatio of the pauses: %s.\n' "$(ratio_and_range "$work"/browser.{holdfast,earlier} 1)"
 }

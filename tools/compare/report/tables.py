@@ -342,11 +342,20 @@ def rival_pauses(output: Output) -> Rows:
 
 @from_parts("browser")
 def browser_pauses(output: Output) -> Rows:
-    yield "the chat example in Chromium, behind HAProxy", "longest pause of tokens, ms"
-    for role in "leader", "follower":
+    yield "a chat in Chromium", "frozen node", "longest pause of tokens, ms"
+    row = "the AI SDK chat"
+    yield (
+        "the manual's AI SDK chat, whose route lists all nodes",
+        f"that of the route, {output.cell(row, 'freezes')} times",
+        figure(output.numbers(row, "longest pause, ms")),
+    )
+    for article, role in ("the", "leader"), ("a", "follower"):
         row = f"holdfast, {role}"
-        title = f"frozen {role}, {output.cell(row, 'freezes')} times"
-        yield title, figure([1000 * seconds for seconds in output.numbers(row, "longest pause, s")])
+        yield (
+            "the chat example, behind HAProxy",
+            f"{article} {role}, {output.cell(row, 'freezes')} times",
+            figure([1000 * seconds for seconds in output.numbers(row, "longest pause, s")]),
+        )
 
 
 @from_parts("overload")
