@@ -4,7 +4,7 @@ import { Session, Store, type SessionData } from 'express-session'
 import * as is from '../arguments.js'
 import { itemPath } from '../builders.js'
 import type { Client } from '../client.js'
-import { HoldfastError, PreconditionFailed, unlessAbsent } from '../errors.js'
+import { HoldfastError, OWNER_DIFFERS, PreconditionFailed, unlessAbsent } from '../errors.js'
 import { safeId } from '../ids.js'
 import type { ItemRow } from '../types.js'
 
@@ -132,8 +132,13 @@ export class HoldfastStore extends Store {
       if (ttl_ms <= 0) return void (await this.#hf.items.delete(key))
       const if_match = this.#known.get(session)?.sid === sid ? '*' : undefined
       const cookie = settingsOf(session) // The request can change it during the write.
-      const options = { ttl_ms, user_id: this.#userOf(session), if_match }
-      const row = await unlessOvertaken(this.#hf.items.put(key, stored, options))
+      const options = { ttl_ms, user_id: this.#userOf(session) }
+      const put = (if_match?: '*') => unlessOvertaken(this.#hf.items.put(key, stored, { ...options, if_match }))
+      const row = await put(if_match).catch((error: unknown) => {
+        // The application has saved a copy of a session with a new user. Only a conditional write changes the user.
+        if (error instanceof HoldfastError && error.type === OWNER_DIFFERS) return put('*')
+        throw error
+      })
       if (row && session instanceof Session) this.#remember(session, sid, row, cookie)
     })
   }

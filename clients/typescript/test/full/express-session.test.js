@@ -74,6 +74,15 @@ test('the code of the page logs in and out', async (t) => {
   assert.equal(await browser('/me'), 'nobody')
 })
 
+test('a guest signs in with the same session, also through a copy of it', async (t) => {
+  const { newBrowser, rows, call } = await start(t)
+  const browser = newBrowser()
+  for (const user of ['guest', 'ada']) await browser(`/login/${user}`)
+  const [{ user_id, value }] = await rows()
+  await call('set', value.id, { ...value.session, user: 'bob' })
+  assert.deepEqual([user_id, (await rows())[0].user_id, await browser('/me')], ['ada', 'bob', 'bob'])
+})
+
 test('a session without an end is kept for a day after its last use', async (t) => {
   const { newBrowser, rows, call } = await start(t)
   const browser = newBrowser()
