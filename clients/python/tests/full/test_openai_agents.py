@@ -269,6 +269,8 @@ async def test_another_users_session_is_neither_read_nor_changed(hf, method):
     id, shared = new_id(), new_id()
     early = HoldfastSession(hf, id, user_id="bob")
     assert await early.get_items() == []
+    # The nodes accept Bob's task only before Ada's session exists.
+    task = hf.tasks.create(id, session_id=id, user_id="bob", max_attempts=1)
     await HoldfastSession(hf, id, user_id="ada").add_items([item("secret")])
 
     with pytest.raises(Conflict) as refusal:
@@ -278,7 +280,6 @@ async def test_another_users_session_is_neither_read_nor_changed(hf, method):
     async def handle(task):
         return await getattr(HoldfastSession.of(task), method)()
 
-    task = hf.tasks.create(id, session_id=id, user_id="bob", max_attempts=1)
     with working(hf, handle, id):
         assert "belongs to another user" in ended(hf, task.id).error.message
     for user_id in "ada", None:

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { test } from 'node:test'
 
-import { Fail } from 'holdfast-client'
+import { Fail, safeId } from 'holdfast-client'
 import { HoldfastRunner, runWith } from 'holdfast-client/ag-ui'
 import { HoldfastChats } from 'holdfast-client/ai'
 
@@ -135,6 +135,7 @@ for (const action of ['clear', 'delete']) {
     const keysOf = (thread) => [`lg-py/t/${thread}/c/@/1`, `lg-py/t/${thread}/last-run`, `lg-py/threads/${thread}`]
     const own = keysOf(`ai-chat.${app.id}`)
     const others = [app.id, `ai-chat.${app.id}x`].flatMap(keysOf)
+    for (const id of [app.id, `${app.id}x`]) await hf.sessions.put(id, { user_id: 'ann' })
     for (const key of [...own, ...others]) await hf.items.put(key, {})
     async function keysAfter(user, status, seen_seq = 0) {
       const url = `http://127.0.0.1/?chat=${app.id}&chat_action=${action}&from_seq=0&seen_seq=${seen_seq}`
@@ -143,11 +144,17 @@ for (const action of ['clear', 'delete']) {
       return found.flatMap((item) => item?.key ?? [])
     }
 
-    assert.deepEqual(await keysAfter('bob', 200), [...own, ...others], 'without a session, the owner is unknown')
-    await hf.sessions.put(app.id, { user_id: 'ann' })
     assert.deepEqual(await keysAfter('bob', 403), [...own, ...others])
     if (action === 'clear') assert.deepEqual(await keysAfter('ann', 409, 7), [...own, ...others])
     assert.deepEqual(await keysAfter('ann', 200), others)
+  })
+
+  test(`${action} leaves a thread whose session is missing, because its owner is unknown`, async (t) => {
+    const id = action.padEnd(121, '-') // The thread's key is then a hash, which needs no session.
+    const { key } = await hf.items.put(`lg-py/threads/${safeId(`ai-chat.${id}`)}`, {})
+    const url = `http://127.0.0.1/?chat=${id}&chat_action=${action}&from_seq=0`
+    assert.equal((await new App(t, hf).route(new Request(url, { method: 'DELETE' }))).status, 200)
+    assert(await hf.items.get(key))
   })
 }
 

@@ -64,8 +64,9 @@ test("another user's session is neither read nor changed", async () => {
   ]
   for (const use of uses) {
     await assert.rejects(use(early), { name: 'Conflict', status: 409, type: 'owner-differs' })
-    const fields = { session_id: 'chat', user_id: 'bob', max_attempts: 1 }
-    const { error } = await runTask(hf, fields, (task) => use(HoldfastSession.of(task)))
+    const { error } = await runTask(hf, { session_id: 'chat', max_attempts: 1 }, (task) =>
+      use(HoldfastSession.of(task, { user_id: 'bob' })),
+    )
     assert.match(error.message, /belongs to another user/)
   }
   for (const user_id of ['ada', undefined]) assert.deepEqual(await sessionOf(user_id).getItems(), [said('secret')])
