@@ -26,7 +26,8 @@ static const char *const pages[PROBLEMS] = {
         "balancer's address.",
     [PROBLEM_NOT_FOUND] =
         "The path is unknown, or the resource does not exist: it was never created, was deleted, "
-        "or has expired. Check the path for typos, or create the resource.",
+        "or has expired. Check the path for typos, or create the resource. With \"session_id\", an "
+        "item's key names that session, which must exist before the item is written.",
     [PROBLEM_NAMESPACE_NOT_FOUND] =
         "The namespace does not exist. Namespaces are not created implicitly: create this one with "
         "PUT /v1/namespaces/NAME, or use \"default\", which always exists.",
@@ -57,10 +58,11 @@ static const char *const pages[PROBLEMS] = {
                       "it: send the client there. If that address does not respond, claim the "
                       "session again and pass \"epoch\" as \"takeover\".",
     [PROBLEM_OWNER_DIFFERS] =
-        "The session has a different \"user_id\" than the request, or the id of the new task "
-        "\"task_id\" belongs to a task of another agent or user. Nothing was written. Use another "
-        "id. A session or task that users share must have no \"user_id\". To transfer a session, "
-        "change its \"user_id\" with PATCH.",
+        "The request names one user, but its session or item, or the session \"session_id\" of its "
+        "new task, belongs to another. Or the id of the new task \"task_id\" belongs to a task of "
+        "another agent or user. Nothing was written. Use another id. Whatever users share must "
+        "have no \"user_id\". To transfer a session, change its \"user_id\" with PATCH. To "
+        "transfer an item, write it with If-Match.",
     [PROBLEM_FENCED] =
         "The epoch in the request is not the current one: another process has taken over, or the "
         "task's attempt has ended. For a task, \"reason\" gives the cause. Nothing was written. "

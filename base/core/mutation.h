@@ -26,6 +26,7 @@
     X(donors_take_turns_together)                                                                  \
     X(earlier_of_two_followed)                                                                     \
     X(entries_sent_again)                                                                          \
+    X(erasure_spares_session_tasks)                                                                \
     X(event_ids_forgotten)                                                                         \
     X(expires_early)                                                                               \
     X(expires_late)                                                                                \
@@ -36,6 +37,10 @@
     X(forked_witness_believed)                                                                     \
     X(handover_without_waiting)                                                                    \
     X(held_time_slews)                                                                             \
+    X(item_needs_no_session)                                                                       \
+    X(item_user_ignored)                                                                           \
+    X(items_keep_former_user)                                                                      \
+    X(items_outlive_session)                                                                       \
     X(jump_read_at_tick)                                                                           \
     X(keys_forgotten)                                                                              \
     X(lane_overfilled)                                                                             \
@@ -56,6 +61,7 @@
     X(ready_below_base)                                                                            \
     X(record_depends_on_node)                                                                      \
     X(refused_held_list_kept)                                                                      \
+    X(replace_mixes_users)                                                                         \
     X(restart_ends_hold)                                                                           \
     X(restore_consent_reused)                                                                      \
     X(revision_not_taken)                                                                          \
@@ -89,6 +95,7 @@
     X(rule8_install_while_taking)                                                                  \
     X(rule8_wrong_hint)                                                                            \
     X(rule9_commit_goes_back)                                                                      \
+    X(session_inherits_items)                                                                      \
     X(session_user_ignored)                                                                        \
     X(set_aside_deleted_early)                                                                     \
     X(settled_too_early)                                                                           \
@@ -99,6 +106,7 @@
     X(step_unbounded)                                                                              \
     X(task_epoch_ignored)                                                                          \
     X(task_epoch_stays)                                                                            \
+    X(task_user_ignored)                                                                           \
     X(term_discarded)                                                                              \
     X(time_goes_back)                                                                              \
     X(timeouts_ignore_distance)                                                                    \

@@ -8,7 +8,9 @@
 #include "storage/export/walk.h"
 #include "storage/nouns/idempotency.h"
 #include "storage/nouns/tombstone.h"
+#include "storage/state/expiry.h"
 #include "storage/state/item_record.h"
+#include "storage/state/item_session.h"
 #include "storage/tasks/join.h"
 
 /* Output is passed to the write callback in chunks of about this size. They are small, so that a
@@ -113,16 +115,42 @@ static enum status take_agent(void *data, struct slice key, struct slice payload
     return status == STATUS_OK ? export_walk_add(data, &record) : status;
 }
 
+/* Give @item the user of its session if a transfer is under way. The file has no purges, so the
+ * imported item would otherwise keep its former user. */
+static enum status finish_transfer(const struct export_walk *walk,
+                                   const struct item_session *session, struct item_row *item)
+{
+    bool is_transferring = false;
+    enum status status = STATUS_OK;
+
+    if (session->is_stored && !slice_equals(session->row.user_id, item->user_id)) {
+        status = purge_has_items(walk->view->txn, session->row.object_id, walk->namespace_id,
+                                 &is_transferring);
+    }
+    if (is_transferring) {
+        item->user_id = session->row.user_id;
+    }
+    return status;
+}
+
 static enum status take_item(void *data, struct slice key, struct slice payload)
 {
     struct import_record record = {.kind = IMPORT_ITEM};
     struct export_walk *walk = data;
+    struct item_session session = {};
+    bool is_hidden;
     enum status status = item_record_decode(key, payload, &record.item);
 
-    if (status != STATUS_OK || view_has_expired(walk->view, record.item.expires_at_ms)) {
+    if (status == STATUS_OK) {
+        status = item_session_check(walk->view->txn, walk->namespace_id, &record.item, &session,
+                                    &is_hidden);
+    }
+    if (status != STATUS_OK || is_hidden ||
+        view_has_expired(walk->view, record.item.expires_at_ms)) {
         return status;
     }
-    return export_walk_add(walk, &record);
+    status = finish_transfer(walk, &session, &record.item);
+    return status == STATUS_OK ? export_walk_add(walk, &record) : status;
 }
 
 /* The task @part may refer by id to its parent, or to the task that it blocks. Clear that link

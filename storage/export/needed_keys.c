@@ -67,22 +67,28 @@ static enum status follow_namespace(struct needed_keys *needed, struct slice pay
     return STATUS_OK;
 }
 
+static struct key purges_of(enum purge_kind kind, uint64_t object_id)
+{
+    struct key prefix = key_purge((uint8_t)kind, object_id, 0);
+
+    prefix.size -= sizeof(uint64_t);
+    return prefix;
+}
+
 /* Add the keys that an export of this session reads. The records of the agent and instance that
  * own the session are not among them, because an export omits the owner. */
 static enum status follow_session(struct needed_keys *needed, struct slice payload)
 {
     struct session_row row;
-    struct key purges;
     enum status status = session_row_decode(payload, &row);
 
     if (status != STATUS_OK) {
         return status;
     }
-    purges = key_purge(PURGE_EVENTS, row.object_id, 0);
-    purges.size -= sizeof(uint64_t);
     add_prefix(needed, key_prefix_of_id(KEY_EVENT, row.object_id));
     add_prefix(needed, key_prefix_of_id(KEY_EVENT_ID, row.object_id));
-    add_prefix(needed, purges);
+    add_prefix(needed, purges_of(PURGE_EVENTS, row.object_id));
+    add_prefix(needed, purges_of(PURGE_ITEMS, row.object_id));
     add_key(needed, key_session_state(row.object_id));
     add_key(needed, key_origin());
     return STATUS_OK;

@@ -38,14 +38,23 @@ enum status import_item(struct import_batch *batch, const struct import_record *
         .expires_at_ms = row.expires_at_ms,
         .duplicate = "key duplicates an earlier item",
     };
+    struct item_session session;
     struct item_row old;
-    enum status status = item_read(execution->txn, execution->ns.id, row.key, &old);
+    enum status status = item_find_session(execution, row.key, &session);
 
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (item_session_is_missing(&session, execution->now_ms)) {
+        return import_skip(batch, IMPORT_SKIP_EXPIRED);
+    }
+    /* An imported item belongs to the session that is there, whatever their times say. */
+    row.updated_at_ms = item_session_write_time(&session, row.updated_at_ms);
+    status = item_read(execution->txn, execution->ns.id, row.key, &old);
     if (status == STATUS_OK) {
         execution->work_bytes += old.size_bytes;
         write.old_bytes = item_bytes(&old);
-        write.old_revision =
-            expiry_has_passed(old.expires_at_ms, execution->now_ms) ? 0 : old.revision;
+        write.old_revision = item_is_live(execution, &session, &old) ? old.revision : 0;
     } else if (status != STATUS_NOT_FOUND) {
         return status;
     }

@@ -2,9 +2,10 @@
  * 1. The request writes an erasure record and an entry in the purge queue.
  * 2. Each maintenance step continues the scan for the user's records. Tasks and sessions are found
  *    through indexes; schedules and items have none, so all of them are read.
- * 3. The events of deleted sessions and the steps of deleted tasks get their own purge entries,
- *    which maintenance handles first. So when erasure_purge() is next called after the scan, they
- *    are gone, and it marks the erasure as finished. */
+ *    A session's tasks that have no user are deleted before the session.
+ * 3. The events and items of deleted sessions and the steps of deleted tasks get their own purge
+ *    entries, which maintenance handles first. So when erasure_purge() is next called after the
+ *    scan, they are gone, and it marks the erasure as finished. */
 #include "storage/nouns/erasure.h"
 
 #include <inttypes.h>
@@ -15,6 +16,7 @@
 #include "storage/nouns/item.h"
 #include "storage/nouns/operations.h"
 #include "storage/nouns/session.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/schema/old_levels.h"
 #include "storage/state/import_progress.h"
@@ -22,6 +24,7 @@
 #include "storage/state/view_walk.h"
 #include "storage/tasks/lifecycle.h"
 #include "storage/tasks/schedule.h"
+#include "storage/tasks/session_tasks.h"
 
 /* A maintenance step has a budget of records. Reading a schedule or an item counts as
  * 1/LOOKS_PER_RECORD of a record, and that much again for each LOOK_BYTES of its size. */
@@ -172,21 +175,52 @@ static enum status take_schedule(struct walk *walk, struct slice payload)
     return schedule_remove(walk->execution, &schedule);
 }
 
+static enum status erase_task(struct walk *walk, struct task_row *task)
+{
+    task_spend(walk->budget);
+    walk->row->tasks++;
+    return lifecycle_erase(walk->execution, task);
+}
+
 static enum status take_task(struct walk *walk, struct slice id)
 {
     struct task_row task;
     enum status status = task_read(walk->execution->txn, walk->execution->ns.id, id, &task);
 
+    return status == STATUS_OK ? erase_task(walk, &task) : status;
+}
+
+/* Examine the next task of the session @id, and erase it if it has no user. STATUS_END if no task
+ * is left. */
+static enum status take_session_task(struct walk *walk, struct slice id)
+{
+    struct task_row task;
+    enum status status = walk->execution->feature_level >= FEATURE_LEVEL_USER_RULES
+                             ? session_tasks_next(walk->execution, id, walk->row->next_task, &task)
+                             : STATUS_END;
+
+    if (MUTATION(erasure_spares_session_tasks)) {
+        return STATUS_END;
+    }
     if (status != STATUS_OK) {
         return status;
     }
-    task_spend(walk->budget);
-    walk->row->tasks++;
-    return lifecycle_erase(walk->execution, &task);
+    walk->row->next_task = task.object_id + 1;
+    if (task.user_id.size > 0) {
+        spend(walk, 1);
+        return STATUS_OK;
+    }
+    return erase_task(walk, &task);
 }
 
 static enum status take_session(struct walk *walk, struct slice id)
 {
+    enum status status = take_session_task(walk, id);
+
+    if (status != STATUS_END) {
+        walk->row->position.size--; /* Resume at this session's own key. */
+        return status;
+    }
     spend(walk, 1);
     walk->row->sessions++;
     return session_remove(walk->execution, id);
@@ -257,6 +291,9 @@ static enum status run_stage(struct walk *walk)
         struct slice from = walk->row->position.size > 0 ? walk->row->position : key_slice(&prefix);
 
         status = txn_seek(walk->execution->txn, from, key_slice(&prefix), &found, &payload);
+        if (status != STATUS_OK || !slice_equals(found, from)) {
+            walk->row->next_task = 0; /* It applies only to the session at the position. */
+        }
         if (status == STATUS_OK) {
             CHECK(found.size < sizeof at->data);
             memcpy(at->data, found.data, found.size);

@@ -1,7 +1,8 @@
 /* Erasing a user: deletes everything in a namespace that has the user's id, in bounded steps.
  *
- * The order is schedules, tasks, sessions, items. Data written during the erasure may survive. The
- * erasure's record tracks the progress, and drops the user id when the erasure finishes. */
+ * The order is schedules, tasks, sessions, items. A session takes along its items, and its tasks
+ * that have no user. Data written during the erasure may survive. The erasure's record tracks the
+ * progress, and drops the user id when the erasure finishes. */
 #ifndef HOLDFAST_STORAGE_ERASURE_H
 #define HOLDFAST_STORAGE_ERASURE_H
 

@@ -11,17 +11,38 @@
 #include "base/core/mutation.h"
 #include "storage/json/jsontext.h"
 #include "storage/nouns/operations.h"
+#include "storage/nouns/ownership/item_user.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/schema/old_levels.h"
 #include "storage/state/expiry.h"
 #include "storage/state/item_record.h"
+#include "storage/state/item_session.h"
 #include "storage/state/merge.h"
 
 struct found {
     bool is_stored;
-    bool is_live; /* Stored, and not expired. */
+    bool is_live; /* Stored, not expired, and not a leftover of an earlier session. */
     struct item_row row;
+    struct item_session session;
 };
+
+enum status item_find_session(struct execution *execution, struct slice key,
+                              struct item_session *session)
+{
+    session->id = slice_of(NULL, 0);
+    session->is_stored = false;
+    return execution->feature_level >= FEATURE_LEVEL_SESSION_ITEMS
+               ? item_session_find(execution->txn, execution->ns.id, key, session)
+               : STATUS_OK;
+}
+
+bool item_is_live(const struct execution *execution, const struct item_session *session,
+                  const struct item_row *row)
+{
+    return !expiry_has_passed(row->expires_at_ms, execution->now_ms) &&
+           !item_session_is_leftover(session, row);
+}
 
 static enum status find(struct execution *execution, struct slice key, struct found *found)
 {
@@ -32,9 +53,9 @@ static enum status find(struct execution *execution, struct slice key, struct fo
     }
     found->is_stored = status == STATUS_OK;
     execution->work_bytes += found->is_stored ? found->row.size_bytes : 0;
-    found->is_live =
-        found->is_stored && !expiry_has_passed(found->row.expires_at_ms, execution->now_ms);
-    return STATUS_OK;
+    status = item_find_session(execution, key, &found->session);
+    found->is_live = found->is_stored && item_is_live(execution, &found->session, &found->row);
+    return status;
 }
 
 uint64_t item_bytes(const struct item_row *row)
@@ -53,13 +74,30 @@ static uint64_t revision_of(const struct found *found)
     return found->is_live ? found->row.revision : 0;
 }
 
+static bool lacks_session(const struct execution *execution, const struct operation *operation,
+                          const struct found *found)
+{
+    if (MUTATION(item_needs_no_session)) {
+        return false;
+    }
+    return item_session_is_missing(&found->session, execution->now_ms) &&
+           (operation->kind == OPERATION_ITEM_PUT || operation->kind == OPERATION_ITEM_PATCH ||
+            operation->kind == OPERATION_ITEM_ADD);
+}
+
 /* Find the item that @operation is about. False: nothing is to be done, as *@status or @result
- * says; the item is missing, though it has to be there (@is_needed), or a precondition fails. */
+ * says; the session that a new value needs is missing, the item is missing, though it has to be
+ * there (@is_needed), or a precondition fails. */
 static bool find_for(struct execution *execution, const struct operation *operation, bool is_needed,
                      struct found *found, struct operation_result *result, enum status *status)
 {
     *status = find(execution, operation->item.key, found);
     if (*status != STATUS_OK) {
+        return false;
+    }
+    if (lacks_session(execution, operation, found)) {
+        result->outcome = OUTCOME_NOT_FOUND;
+        result->text = found->session.id;
         return false;
     }
     if (!found->is_live && is_needed) {
@@ -135,15 +173,23 @@ static size_t limit_of(const struct execution *execution)
                                                                 : LIMIT_ITEM_BYTES;
 }
 
-/* The document changed: note it, give its row as the result, write it. */
-static enum status write_document(struct execution *execution, const struct found *found,
-                                  struct item_row *row, bool shows_value,
+/* The document changed: check its user, note it, give its row as the result, write it. */
+static enum status write_document(struct execution *execution, const struct operation *operation,
+                                  const struct found *found, struct item_row *row, bool shows_value,
                                   struct operation_result *result)
 {
     struct item_row listed;
 
+    if (found->is_live) {
+        enum status status =
+            item_user_check(execution, operation, &found->session, &found->row, row, result);
+
+        if (status != STATUS_OK || result_is_refusal(result)) {
+            return status;
+        }
+    }
     row->revision = execution->revision;
-    row->updated_at_ms = execution->now_ms;
+    row->updated_at_ms = item_session_write_time(&found->session, execution->now_ms);
     if (MUTATION(state_depends_on_node)) {
         row->updated_at_ms += (uintptr_t)execution >> 12 & 7;
     }
@@ -231,7 +277,7 @@ enum status execute_item_put(struct execution *execution, const struct operation
                execution->feature_level >= FEATURE_LEVEL_KEPT_USER) {
         row.user_id = found.row.user_id; /* The user's erasure must still find the item. */
     }
-    return write_document(execution, &found, &row, false, result);
+    return write_document(execution, operation, &found, &row, false, result);
 }
 
 enum status execute_item_patch(struct execution *execution, const struct operation *operation,
@@ -265,7 +311,7 @@ enum status execute_item_patch(struct execution *execution, const struct operati
         if (item->user_id.kind != FIELD_ABSENT) {
             row.user_id = item->user_id.kind == FIELD_SET ? item->user_id.value : slice_of(NULL, 0);
         }
-        status = write_document(execution, &found, &row, false, result);
+        status = write_document(execution, operation, &found, &row, false, result);
     }
     buffer_close(&text);
     return status;
@@ -323,7 +369,7 @@ enum status execute_item_add(struct execution *execution, const struct operation
     if (item->user_id.kind == FIELD_SET) {
         row.user_id = item->user_id.value;
     }
-    return write_document(execution, &found, &row, true, result);
+    return write_document(execution, operation, &found, &row, true, result);
 }
 
 enum status execute_item_touch(struct execution *execution, const struct operation *operation,
@@ -400,6 +446,7 @@ enum status execute_item_delete_prefix(struct execution *execution,
 {
     struct key prefix = key_item(execution->ns.id, operation->item.key);
     struct prefix_deleted_row deleted = {0};
+    struct item_session session;
     struct item_row row;
     uint64_t bytes = 0;
     uint32_t touched = 0;
@@ -413,8 +460,11 @@ enum status execute_item_delete_prefix(struct execution *execution,
             break;
         }
         touched++;
-        deleted.deleted += expiry_has_passed(row.expires_at_ms, execution->now_ms) ? 0 : 1;
-        status = item_remove(execution, &row);
+        status = item_find_session(execution, row.key, &session);
+        if (status == STATUS_OK) {
+            deleted.deleted += item_is_live(execution, &session, &row) ? 1 : 0;
+            status = item_remove(execution, &row);
+        }
         if (status != STATUS_OK) {
             return status;
         }

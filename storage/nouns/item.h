@@ -7,6 +7,15 @@
 #define HOLDFAST_STORAGE_ITEM_H
 
 #include "storage/state/execution.h"
+#include "storage/state/item_session.h"
+
+/* Fill @session for the item with @key. Below FEATURE_LEVEL_SESSION_ITEMS, no item has one. */
+MUST_USE enum status item_find_session(struct execution *execution, struct slice key,
+                                       struct item_session *session);
+
+/* False if the stored @row has expired, or is a leftover of a predecessor of @session. */
+bool item_is_live(const struct execution *execution, const struct item_session *session,
+                  const struct item_row *row);
 
 /* What clients are told that an item takes. */
 uint64_t item_bytes(const struct item_row *row);

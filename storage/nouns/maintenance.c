@@ -2,8 +2,8 @@
  *
  * 1. What is due by the entry's time leaves: expired items and sessions (watchers are told of
  *    these), marks of deleted sessions, remembered answers.
- * 2. What is queued for purging is removed: events of sessions that are gone, the contents of
- *    deleted namespaces.
+ * 2. What is queued for purging is removed: events and items of sessions that are gone, the
+ *    contents of deleted namespaces.
  * 3. Old changes leave the change log.
  *
  * A quarter of the step is kept for 2 and 3, so that a flood of expiries cannot starve them; what
@@ -118,9 +118,9 @@ static enum status purge_one(struct execution *execution, const struct purge *pu
 
 static enum status choose_purge(struct execution *execution, struct purge *purge)
 {
-    /* An erasure relies on its events and steps being purged before its next turn. */
-    static const enum purge_kind order[] = {PURGE_HELD, PURGE_EVENTS, PURGE_STEPS, PURGE_AGENT,
-                                            PURGE_USER};
+    /* An erasure relies on events, steps and sessions' items being purged before its next turn. */
+    static const enum purge_kind order[] = {PURGE_HELD,  PURGE_EVENTS, PURGE_STEPS,
+                                            PURGE_AGENT, PURGE_ITEMS,  PURGE_USER};
     enum status status = purge_next(execution->txn, purge);
 
     if (status != STATUS_OK || execution->feature_level < FEATURE_LEVEL_PURGE_ORDER) {

@@ -5,6 +5,7 @@
 #include "storage/nouns/idempotency.h"
 #include "storage/nouns/item.h"
 #include "storage/nouns/namespace.h"
+#include "storage/nouns/ownership/session_items.h"
 #include "storage/nouns/session.h"
 #include "storage/nouns/token.h"
 #include "storage/state/import_progress.h"
@@ -142,6 +143,12 @@ static const struct noun nouns[] = {
         .key = KEY_TASK_INDEX,
         .due = DUE_CHILDREN,
         .expire = children_maintain,
+    },
+    {
+        .name = "items of a session",
+        .key = KEY_ITEM,
+        .purge_kind = PURGE_ITEMS,
+        .purge = session_items_purge,
     },
 };
 

@@ -4,10 +4,12 @@
 #include "base/core/limits.h"
 #include "storage/nouns/event.h"
 #include "storage/nouns/operations.h"
+#include "storage/nouns/ownership/session_items.h"
 #include "storage/nouns/session_index.h"
 #include "storage/schema/keys.h"
 #include "storage/schema/old_levels.h"
 #include "storage/state/expiry.h"
+#include "storage/state/item_session.h"
 #include "storage/state/merge.h"
 #include "storage/state/metadata.h"
 #include "storage/state/view.h"
@@ -91,20 +93,12 @@ enum status view_session(struct view *view, uint64_t namespace_id, struct slice 
 {
     struct session_deletion deletion;
     struct session_row found;
-    struct slice payload;
-    struct key key;
-    enum status status;
+    enum status status = session_row_read(view->txn, namespace_id, id, &found);
 
-    key = key_session(namespace_id, id);
-    status = txn_get(view->txn, key_slice(&key), &payload);
     if (status == STATUS_NOT_FOUND) {
         status = tombstone_find(view->txn, namespace_id, id, view->state->time_ms, &deletion);
         return status == STATUS_OK ? STATUS_CLOSED : status;
     }
-    if (status != STATUS_OK) {
-        return status;
-    }
-    status = session_row_decode(payload, &found);
     if (status != STATUS_OK) {
         return status;
     }
@@ -255,10 +249,18 @@ static enum status remove_records(struct execution *execution, uint64_t namespac
 }
 
 /* The namespace goes on without the session. */
-static enum status retire(struct execution *execution, const struct session_row *row)
+static enum status remove_counted(struct execution *execution, const struct session_row *row)
 {
     count(&execution->counters, row, false);
     return remove_records(execution, execution->ns.id, row);
+}
+
+/* The session ends, and its items with it. */
+static enum status retire(struct execution *execution, const struct session_row *row)
+{
+    enum status status = session_items_end(execution, row);
+
+    return status == STATUS_OK ? remove_counted(execution, row) : status;
 }
 
 static enum status write_state(struct execution *execution, const struct session_row *row)
@@ -352,6 +354,9 @@ enum status session_save(struct execution *execution, struct session_object *obj
 
     if (object->presence == SESSION_PRESENT) {
         count(&execution->counters, &object->was, false);
+        if (!slice_equals(object->was.user_id, object->row.user_id)) {
+            status = session_items_transfer(execution, &object->row);
+        }
     } else {
         status = found(execution, object);
     }
@@ -364,8 +369,11 @@ enum status session_import(struct execution *execution, struct session_object *o
 
     if (object->presence == SESSION_DELETED) {
         status = tombstone_remove(execution, object->row.id);
-    } else if (object->presence != SESSION_ABSENT) {
+    } else if (object->presence == SESSION_EXPIRED) {
         status = retire(execution, &object->was);
+    } else if (object->presence == SESSION_PRESENT) {
+        status = session_items_keep(execution, &object->was, &object->row);
+        status = status == STATUS_OK ? remove_counted(execution, &object->was) : status;
     }
     object->presence = SESSION_ABSENT;
     object->was = (struct session_row){0};

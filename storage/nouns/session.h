@@ -6,6 +6,7 @@
  *   index entries       by attribute and by creation or update (session_index.h)
  *   tombstone           by namespace and id, instead of the row of a deleted one (tombstone.h)
  *   events, event ids   by object id (event.h)
+ *   items               by keys that contain its id (ownership/session_items.h)
  *
  * An object id is never used twice, so what hangs off a session that is gone can be purged later
  * without disturbing a new one of the same name. Only the apply thread; view_session() any. */
@@ -65,7 +66,7 @@ MUST_USE enum status session_save(struct execution *execution, struct session_ob
                                   bool writes_state);
 
 /* Write object->row, which has its object id, state and log, as a new session. It replaces the
- * session or the tombstone of that name. Notes no change. */
+ * session or the tombstone of that name, and takes over a live session's items. Notes no change. */
 MUST_USE enum status session_import(struct execution *execution, struct session_object *object);
 
 /* Of the session's own documents and its log, as clients count them. */

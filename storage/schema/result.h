@@ -14,7 +14,7 @@
     X(1, CREATED, 201, NULL)                                                                       \
     X(2, NO_CONTENT, 204, NULL)                                                                    \
     X(3, INVALID_FIELD, 400, "invalid-field") /* field */                                          \
-    X(4, NOT_FOUND, 404, "not-found")                                                              \
+    X(4, NOT_FOUND, 404, "not-found") /* text: the id of an item's missing session */              \
     X(5, NAMESPACE_NOT_FOUND, 404, "namespace-not-found")                                          \
     X(6, SEQUENCE_CONFLICT, 409, "sequence-conflict") /* number: last_seq */                       \
     X(7, EVENT_ID_REUSED, 409, "event-id-reused")                                                  \
@@ -50,7 +50,14 @@
     X(36, TASK_FINISHED, 409, "task-finished")                                                     \
     X(37, SIGNAL_EXISTS, 409, "signal-exists")                                                     \
     X(38, WAIT_EXPIRED, 409, "wait-expired")                                                       \
-    X(39, OWNER_DIFFERS, 409, "owner-differs") /* text: the id of the task; empty for a session */
+    X(39, OWNER_DIFFERS, 409, "owner-differs") /* number: enum owner_conflict */
+
+/* The object that has the other owner. Stored: never change or reuse a number. */
+enum owner_conflict {
+    OWNER_DIFFERS_ID = 0,      /* The session, or the task whose id is in the text. */
+    OWNER_DIFFERS_SESSION = 1, /* The session of a new task; its id is in the text. */
+    OWNER_DIFFERS_ITEM = 2
+};
 
 enum outcome {
 #define OUTCOME_ENUM(number, name, status, problem) OUTCOME_##name = (number),

@@ -153,6 +153,7 @@ static const struct row_field erasure_row_fields[] = {
     ROW_FIELD(erasure_row, sessions),
     ROW_FIELD(erasure_row, items),
     ROW_FIELD_SINCE(2, erasure_row, user_hash),
+    ROW_FIELD_SINCE(3, erasure_row, next_task),
 };
 
 DEFINE_ROW_CODEC(namespace_row)

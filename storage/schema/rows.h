@@ -35,6 +35,12 @@ struct namespace_counters {
     uint64_t answer_bytes; /* See idempotency.h. */
 };
 
+/* True if two objects each have a user, and not the same one. */
+static inline bool users_differ(struct slice a, struct slice b)
+{
+    return a.size > 0 && b.size > 0 && !slice_equals(a, b);
+}
+
 struct item_row {
     struct slice key;
     uint64_t revision;
@@ -171,6 +177,8 @@ struct erasure_row {
     uint64_t sessions;
     uint64_t items;
     uint64_t user_hash; /* By erasure_hash_user(), once it is done; 0: not recorded. */
+    /* If @position is a session: the object id from which on its tasks are still to be examined. */
+    uint64_t next_task;
 };
 
 /* Of a cluster that began with the state of another one: after a restore or a recovery. */

@@ -1,11 +1,12 @@
 /* The queue of what is due: key_due() with an empty payload. The queue of what to purge:
- * key_purge() with a payload of u8 version, u64 below_seq. */
+ * key_purge() with a payload of u8 version, u64 below_seq, and in version 2 the position. */
 #include "storage/state/expiry.h"
 
 #include "base/core/wire.h"
 #include "storage/schema/keys.h"
 
-#define PURGE_VERSION 1
+#define PURGE_VERSION          1
+#define PURGE_VERSION_POSITION 2
 
 enum status expiry_set(struct txn *txn, enum due_kind kind, uint64_t namespace_id,
                        struct slice name, uint64_t old_due_ms, uint64_t new_due_ms)
@@ -75,8 +76,11 @@ static enum status put_purge(struct txn *txn, const struct purge *purge)
     struct buffer payload = BUFFER_EMPTY;
     enum status status;
 
-    wire_put_u8(&payload, PURGE_VERSION);
+    wire_put_u8(&payload, purge->position.size > 0 ? PURGE_VERSION_POSITION : PURGE_VERSION);
     wire_put_u64(&payload, purge->below_seq);
+    if (purge->position.size > 0) {
+        wire_put_bytes(&payload, purge->position);
+    }
     status = txn_put(txn, key_slice(&key), buffer_slice(&payload));
     buffer_close(&payload);
     return status;
@@ -85,15 +89,18 @@ static enum status put_purge(struct txn *txn, const struct purge *purge)
 static enum status read_purge(struct slice key, struct slice payload, struct purge *purge)
 {
     struct wire_reader reader = wire_reader_of(payload);
-    struct purge found;
+    struct purge found = {};
     uint8_t version = wire_get_u8(&reader);
     uint8_t kind;
 
     found.below_seq = wire_get_u64(&reader);
-    if (version > PURGE_VERSION) {
+    if (version > PURGE_VERSION_POSITION) {
         return STATUS_UNSUPPORTED;
     }
-    if (version != PURGE_VERSION || wire_done(&reader) != STATUS_OK ||
+    if (version == PURGE_VERSION_POSITION) {
+        found.position = wire_get_bytes(&reader);
+    }
+    if (version < PURGE_VERSION || wire_done(&reader) != STATUS_OK ||
         !key_parse_purge(key, &kind, &found.id, &found.from_seq)) {
         return STATUS_CORRUPT;
     }
@@ -174,6 +181,28 @@ enum status purge_add_user(struct txn *txn, uint64_t id, uint64_t namespace_id)
     struct purge purge = {.kind = PURGE_USER, .id = id, .from_seq = namespace_id};
 
     return put_purge(txn, &purge);
+}
+
+enum status purge_add_items(struct txn *txn, uint64_t object_id, uint64_t namespace_id,
+                            uint64_t before_ms, struct slice position)
+{
+    struct purge purge = {.kind = PURGE_ITEMS,
+                          .id = object_id,
+                          .from_seq = namespace_id,
+                          .below_seq = before_ms,
+                          .position = position};
+
+    return put_purge(txn, &purge);
+}
+
+enum status purge_has_items(struct txn *txn, uint64_t object_id, uint64_t namespace_id, bool *has)
+{
+    struct key key = key_purge(PURGE_ITEMS, object_id, namespace_id);
+    struct slice payload;
+    enum status status = txn_get(txn, key_slice(&key), &payload);
+
+    *has = status == STATUS_OK;
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
 enum status purge_next(struct txn *txn, struct purge *purge)

@@ -73,7 +73,8 @@ enum purge_kind {
     PURGE_HELD = 3,
     PURGE_AGENT = 4,
     PURGE_USER = 5, /* Behind PURGE_EVENTS: erasure.c relies on it. */
-    PURGE_STEPS = 6
+    PURGE_STEPS = 6,
+    PURGE_ITEMS = 7
 };
 
 struct purge {
@@ -81,6 +82,8 @@ struct purge {
     uint64_t id;          /* Object or namespace. */
     uint64_t from_seq;
     uint64_t below_seq;
+    /* With PURGE_ITEMS, the item key at which to continue. Borrows from the transaction. */
+    struct slice position;
 };
 
 /* Return the tasks that a registration holds to their queues; @counts: the attempts do. */
@@ -97,6 +100,15 @@ MUST_USE enum status purge_add_steps(struct txn *txn, uint64_t task);
 
 /* Erase a user: the erasure @id, a number, of this namespace (erasure.h). */
 MUST_USE enum status purge_add_user(struct txn *txn, uint64_t id, uint64_t namespace_id);
+
+/* Purge the items of the session @object_id, from the key @position on. Those written before
+ * @before_ms are deleted, and the others get the session's user (nouns/ownership/session_items.h).
+ * Replaces the session's earlier entry. */
+MUST_USE enum status purge_add_items(struct txn *txn, uint64_t object_id, uint64_t namespace_id,
+                                     uint64_t before_ms, struct slice position);
+/* Set *@has to whether the session has such an entry. For a live session, it is a transfer. */
+MUST_USE enum status purge_has_items(struct txn *txn, uint64_t object_id, uint64_t namespace_id,
+                                     bool *has);
 
 /* The first entry of the queue. STATUS_END if there is none. */
 MUST_USE enum status purge_next(struct txn *txn, struct purge *purge);

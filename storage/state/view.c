@@ -5,6 +5,7 @@
 #include "storage/schema/keys.h"
 #include "storage/state/expiry.h"
 #include "storage/state/item_record.h"
+#include "storage/state/item_session.h"
 #include "storage/state/view_walk.h"
 
 enum status view_begin(struct store *store, struct view *view, struct error *error)
@@ -83,13 +84,18 @@ enum status view_counters(struct view *view, uint64_t namespace_id,
 enum status view_item(struct view *view, uint64_t namespace_id, struct slice key,
                       struct item_row *row)
 {
+    struct item_session session = {};
     struct item_row found;
+    bool is_hidden;
     enum status status = item_read(view->txn, namespace_id, key, &found);
 
+    if (status == STATUS_OK) {
+        status = item_session_check(view->txn, namespace_id, &found, &session, &is_hidden);
+    }
     if (status != STATUS_OK) {
         return status;
     }
-    if (view_has_expired(view, found.expires_at_ms)) {
+    if (is_hidden || view_has_expired(view, found.expires_at_ms)) {
         return STATUS_NOT_FOUND;
     }
     *row = found;
@@ -213,6 +219,8 @@ enum status view_walk_page(struct view *view, const struct view_walk *walk, stru
 
 struct item_walk {
     struct view *view;
+    uint64_t namespace_id;
+    struct item_session session;
     item_row_cb cb;
     void *data;
 };
@@ -221,9 +229,14 @@ static enum status take_item(void *data, struct slice key, struct slice payload,
 {
     struct item_walk *walk = data;
     struct item_row row;
+    bool is_hidden;
     enum status status = item_record_decode(key, payload, &row);
 
-    if (status == STATUS_OK && !view_has_expired(walk->view, row.expires_at_ms)) {
+    if (status == STATUS_OK) {
+        status = item_session_check(walk->view->txn, walk->namespace_id, &row, &walk->session,
+                                    &is_hidden);
+    }
+    if (status == STATUS_OK && !is_hidden && !view_has_expired(walk->view, row.expires_at_ms)) {
         *taken = walk->cb(walk->data, &row);
     }
     return status;
@@ -235,7 +248,7 @@ enum status view_items_between(struct view *view, uint64_t namespace_id,
 {
     struct key after = key_item(namespace_id, range->after);
     struct key before = key_item(namespace_id, range->before);
-    struct item_walk items = {.view = view, .cb = cb, .data = data};
+    struct item_walk items = {.view = view, .namespace_id = namespace_id, .cb = cb, .data = data};
     struct view_walk walk = {
         .prefix = key_item(namespace_id, range->prefix),
         .after = range->after.size > 0 ? key_slice(&after) : slice_of(NULL, 0),

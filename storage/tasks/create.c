@@ -1,20 +1,25 @@
 /* Creates the tasks of a request atomically, in two passes:
  *
  * 1. Write each task without queueing it. If its id exists, the existing task is returned, unless
- *    it belongs to another agent or user. If its lane is busy, the new task may be rejected, or may
- *    replace the contents of a waiting task.
+ *    it belongs to another agent or user. A task in another user's session is rejected. If its lane
+ *    is busy, the new task may be rejected, or may replace the contents of a waiting task.
  * 2. Queue the tasks once all exist, so that a task blocked by later ones does not start. If no
  *    new task has "blocks", pass 1 queues them directly, which saves a write.
  *
  * If any task is rejected, the state machine rolls back all writes. */
 #include "base/core/check.h"
+#include "base/core/mutation.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/old_levels.h"
 #include "storage/schema/tasks/new_task.h"
 #include "storage/schema/tasks/result.h"
+#include "storage/state/expiry.h"
+#include "storage/state/item_session.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/lifecycle.h"
 #include "storage/tasks/operations.h"
 #include "storage/tasks/run_id.h"
+#include "storage/tasks/session_tasks.h"
 #include "storage/tasks/steps/children.h"
 
 struct creation {
@@ -143,13 +148,23 @@ static enum status interrupt(struct execution *execution, uint64_t agent, struct
     return status;
 }
 
+static bool mixes_users(const struct execution *execution, const struct task_row *row,
+                        const struct new_task *given)
+{
+    if (MUTATION(replace_mixes_users)) {
+        return false;
+    }
+    return execution->feature_level >= FEATURE_LEVEL_USER_RULES &&
+           users_differ(row->user_id, given->user_id);
+}
+
 /* True if the new task @given may replace the contents of @row. If @given blocks a task, @row must
  * block the same one; otherwise that task would not wait for the work of @given. */
 static bool can_stand_in(const struct execution *execution, const struct task_row *row,
                          const struct new_task *given)
 {
     return row->status == TASK_QUEUED && !counts_as_started(execution, row) &&
-           slice_equals(row->type, given->type) &&
+           slice_equals(row->type, given->type) && !mixes_users(execution, row, given) &&
            (execution->feature_level < FEATURE_LEVEL_WHOLE_REPLACE || given->blocks.size == 0 ||
             slice_equals(row->blocks, given->blocks));
 }
@@ -383,8 +398,38 @@ static bool has_other_owner(const struct execution *execution, const struct task
 {
     return execution->feature_level >= FEATURE_LEVEL_OWNER_CHECK &&
            (!slice_equals(known->agent_id, given->agent_id) ||
-            (known->user_id.size > 0 && given->user_id.size > 0 &&
-             !slice_equals(known->user_id, given->user_id)));
+            users_differ(known->user_id, given->user_id));
+}
+
+/* Reject @given if it names another user than its session has. A child, a schedule's run and a task
+ * whose user has an active one in the session continue work that may be older than the session's
+ * transfer, and are accepted. */
+static enum status meet_session(struct creation *creation, const struct new_task *given)
+{
+    struct execution *execution = creation->execution;
+    struct session_row session;
+    bool has_active;
+    enum status status;
+
+    if (execution->feature_level < FEATURE_LEVEL_USER_RULES || given->session_id.size == 0 ||
+        given->user_id.size == 0 || given->parent.size > 0 || creation->is_scheduled) {
+        return STATUS_OK;
+    }
+    if (MUTATION(task_user_ignored)) {
+        return STATUS_OK;
+    }
+    status = session_row_read(execution->txn, execution->ns.id, given->session_id, &session);
+    if (status != STATUS_OK || !users_differ(session.user_id, given->user_id) ||
+        expiry_has_passed(session.expires_at_ms, execution->now_ms)) {
+        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    }
+    status = session_tasks_has_active(execution, given->session_id, given->user_id, &has_active);
+    if (status == STATUS_OK && !has_active) {
+        creation->result->outcome = OUTCOME_OWNER_DIFFERS;
+        creation->result->number = OWNER_DIFFERS_SESSION;
+        creation->result->text = given->session_id;
+    }
+    return status;
 }
 
 /* Create one task, and set *@id to the id of the new, existing or replaced task. */
@@ -407,6 +452,10 @@ static enum status create(struct creation *creation, const struct new_task *give
         creation->result->text = given->id;
     }
     if (status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    status = meet_session(creation, given);
+    if (status != STATUS_OK || result_is_refusal(creation->result)) {
         return status;
     }
     status = agent_ensure(execution, given->agent_id, &agent);

@@ -301,6 +301,41 @@ static void assert_counters_are_exact(const struct cluster_node *node)
     store_close(store);
 }
 
+/* Requests that the next level would refuse, or follow with a purge. */
+static void break_rules_of_ownership(const struct cluster_node *node)
+{
+    static const struct {
+        unsigned status;
+        const char *method;
+        const char *path;
+        const char *body;
+    } calls[] = {
+        {201, "PUT", "", "{}"},
+        {201, "PUT", "/items/@session/s/early?user_id=bob", "1"},
+        {201, "PUT", "/sessions/s", "{\"user_id\":\"guest\"}"},
+        {200, "PUT", "/items/@session/s/early?user_id=cleo", "2"},
+        {201, "POST", "/tasks",
+         "{\"tasks\":[{\"id\":\"t\",\"agent_id\":\"a\",\"session_id\":\"s\"},"
+         "{\"agent_id\":\"a\",\"session_id\":\"s\",\"user_id\":\"bob\"}]}"},
+        {200, "POST", "/tasks",
+         "{\"tasks\":[{\"agent_id\":\"a\",\"lane\":\"s\",\"when_busy\":\"replace\","
+         "\"user_id\":\"cleo\"}]}"},
+        {200, "PATCH", "/sessions/s", "{\"user_id\":\"ada\"}"},
+        {202, "DELETE", "/users/ada", NULL},
+    };
+    struct http_client client = cluster_client(node);
+    struct answer answer = {};
+    char target[128];
+
+    for (size_t i = 0; i < sizeof calls / sizeof calls[0]; i++) {
+        (void)snprintf(target, sizeof target, "/v1/namespaces/owners-%s%s", node->name,
+                       calls[i].path);
+        expect(&answer, &client, calls[i].status, calls[i].method, target, NULL, calls[i].body);
+    }
+    answer_close(&answer);
+    http_client_close(&client);
+}
+
 /* Each version leads once, and executes the entries that the other has built. */
 static void both_versions_keep_equal_states_at_the_base_level(void **state)
 {
@@ -317,6 +352,7 @@ static void both_versions_keep_equal_states_at_the_base_level(void **state)
                                      cluster->nodes[i].name, cluster->nodes[i].api_port));
         sample_data_write(&f->mixed[i], i == 0 ? "through-old" : "through-new",
                           &cluster->nodes[1 - i]);
+        break_rules_of_ownership(&cluster->nodes[1 - i]);
         under_load_goes_on(f->load);
     }
     finish_tasks(f);

@@ -19,6 +19,7 @@
 #define EVENTS_OF_REQUEST 4u  /* Numbers that a request has for its events. */
 #define MIN_BYTES         24u /* A value and an event say whose they are. */
 #define LABEL             "op-%" PRIu64
+#define LABELLED_TYPE     "application/x-sim; try="
 
 /* Of the items in use, the first ones expire now and then. */
 #define EXPIRING_ITEMS (MODEL_ITEMS / 2)
@@ -257,6 +258,7 @@ static unsigned encode_item(struct command *command, const struct request *reque
     char key[16];
     uint8_t *value = memory_new_zeroed(request->size, 1);
     uint64_t number = model_value(request);
+    char type[64];
     unsigned level;
 
     memcpy(value, &number, sizeof number);
@@ -268,7 +270,10 @@ static unsigned encode_item(struct command *command, const struct request *reque
     if (operation->kind == OPERATION_ITEM_PUT) {
         operation->item.value = slice_of(value, request->size);
         operation->item.content = CONTENT_BYTES;
-        operation->item.content_type = slice_of_string("application/octet-stream");
+        /* A PUT must not change the item's user, so its label is in the content type. */
+        (void)snprintf(type, sizeof type, LABELLED_TYPE "%s", label); /* Fits. */
+        operation->item.content_type = slice_of_string(type);
+        operation->item.user_id.value = slice_of_string("u");
     }
     if (request->ttl_ms != 0 && request->kind != REQUEST_DELETE) {
         operation->item.ttl = (struct ttl){.kind = TTL_SET, .ms = request->ttl_ms};
@@ -351,6 +356,9 @@ uint64_t model_op_number(const struct command *command)
     label = operation->kind == OPERATION_EVENTS_APPEND   ? operation->append.create.agent_id.value
             : operation->kind == OPERATION_SESSION_PATCH ? operation->session.fields.user_id.value
                                                          : operation->item.user_id.value;
+    if (operation->kind == OPERATION_ITEM_PUT) {
+        label = slice_from(operation->item.content_type, strlen(LABELLED_TYPE));
+    }
     CHECK(label.size > 3 && label.size < 32);
     {
         char digits[32] = "";

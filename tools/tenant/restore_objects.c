@@ -1,6 +1,6 @@
 /* Reads the export file twice. The first pass compares each selected session or item with its
  * current version in the cluster, and records the result as one byte in a temporary file. The
- * second pass sends those that must be written. */
+ * second pass sends those that must be written. A selected session brings its items along. */
 #include "tools/tenant/restore_objects.h"
 
 #include <inttypes.h>
@@ -8,6 +8,7 @@
 
 #include "base/os/files.h"
 #include "storage/json/document.h"
+#include "storage/schema/session_item_key.h"
 #include "tools/backup/cli_archive.h"
 #include "tools/client/interruption.h"
 #include "tools/tenant/import_target.h"
@@ -25,6 +26,7 @@ struct plan {
     /* Whether each --session ([0][i]) and each --items prefix ([1][i]) matched a record in the
      * file. */
     bool was_found[2][CLI_MAX_REPEATS];
+    enum live_state session_states[CLI_MAX_REPEATS]; /* Of each --session that was found. */
     bool is_in_session; /* The current lines belong to a selected session. */
     struct session_print session;
     uint64_t time_ms;      /* Time of the source's state. */
@@ -34,8 +36,39 @@ struct plan {
     enum cli_exit code; /* Exit status of the request that failed. */
 };
 
+static bool is_written(const struct plan *plan, enum live_state state)
+{
+    return state == LIVE_MISSING || (state == LIVE_DIFFERS && plan->overwrites);
+}
+
+/* The position of @id among the --session options, or their number if it is not one of them. */
+static size_t find_session(const struct plan *plan, struct slice id)
+{
+    const struct cli_texts *sessions = &plan->cli->options->sessions;
+    size_t i = 0;
+
+    while (i < sessions->count && !slice_equals_string(id, sessions->list[i])) {
+        i++;
+    }
+    return i;
+}
+
+/* The state of the selected session to which @record belongs as an item, or NULL. A file's sessions
+ * precede its items, so that state is known. */
+static const enum live_state *session_state_of(const struct plan *plan,
+                                               const struct import_record *record)
+{
+    const size_t n = plan->cli->options->sessions.count;
+    const size_t i = record->kind == IMPORT_ITEM
+                         ? find_session(plan, session_item_key_owner(record->item.key))
+                         : n;
+
+    return i < n && plan->was_found[0][i] ? &plan->session_states[i] : NULL;
+}
+
 static bool is_selected(struct plan *plan, const struct import_record *record)
 {
+    const enum live_state *session = session_state_of(plan, record);
     const bool is_item = record->kind == IMPORT_ITEM;
     const struct cli_options *options = plan->cli->options;
     const struct cli_texts *texts = is_item ? &options->item_prefixes : &options->sessions;
@@ -49,17 +82,14 @@ static bool is_selected(struct plan *plan, const struct import_record *record)
             is_found = plan->was_found[is_item][i] = true;
         }
     }
-    return is_found;
+    /* A session that differs and is kept gets no items: it may have been cleared since, or may be
+     * another user's session with the same id. */
+    return is_found || (session != NULL && (*session == LIVE_SAME || is_written(plan, *session)));
 }
 
 static bool belongs_to_session(const struct import_record *record)
 {
     return record->kind == IMPORT_EVENT || record->kind == IMPORT_EVENT_ID;
-}
-
-static bool is_written(const struct plan *plan, enum live_state state)
-{
-    return state == LIVE_MISSING || (state == LIVE_DIFFERS && plan->overwrites);
 }
 
 /* --- Comparing --- */
@@ -104,15 +134,24 @@ static enum status note(struct plan *plan, enum import_kind kind, struct slice n
 
 static enum status compare_session(struct plan *plan, struct error *error)
 {
-    enum live_state state;
-
     if (!plan->is_in_session) {
         return STATUS_OK;
     }
+    const struct slice id = slice_of_string((const char *)plan->session.id.data);
+    enum live_state *state = &plan->session_states[find_session(plan, id)];
+
     plan->is_in_session = false;
-    plan->code = live_session_compare(plan->cli, plan->ns, &plan->session, &state);
-    return note(plan, IMPORT_SESSION, slice_of_string((const char *)plan->session.id.data), state,
-                error);
+    plan->code = live_session_compare(plan->cli, plan->ns, &plan->session, state);
+    return note(plan, IMPORT_SESSION, id, *state, error);
+}
+
+/* True for an item of a selected session that the cluster lacks. The cluster may still have that
+ * item, but its purge would delete it even after the restore, unless it is written again. */
+static bool is_being_purged(const struct plan *plan, const struct import_record *record)
+{
+    const enum live_state *session = session_state_of(plan, record);
+
+    return session != NULL && *session == LIVE_MISSING;
 }
 
 static enum status compare_record(void *data, const struct import_record *record,
@@ -140,7 +179,9 @@ static enum status compare_record(void *data, const struct import_record *record
         return STATUS_OK;
     }
     user_set_add(&plan->users, record->item.user_id);
-    plan->code = live_item_compare(plan->cli, plan->ns, &record->item, &state);
+    if (!is_being_purged(plan, record)) {
+        plan->code = live_item_compare(plan->cli, plan->ns, &record->item, &state);
+    }
     return note(plan, IMPORT_ITEM, record->item.key, state, error);
 }
 
@@ -245,7 +286,7 @@ static enum status choose(void *data, const struct import_record *record, uint64
         return status == STATUS_OK ? STATUS_END : status;
     }
     plan->is_in_session = record->kind == IMPORT_SESSION;
-    *replaces = state == LIVE_DIFFERS ? plan->revision : 0;
+    *replaces = state == LIVE_DIFFERS || is_being_purged(plan, record) ? plan->revision : 0;
     return STATUS_OK;
 }
 

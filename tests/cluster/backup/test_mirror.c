@@ -74,6 +74,9 @@ static const struct call calls[] = {
     {"DELETE", "sessions/s%u/events?before_seq=3", NULL},
     {"DELETE", "sessions/d%u", NULL},
     {"PUT", "sessions/d%u", "{}"},
+    {"PUT", "items/@session/t%u/a", "1"},
+    {"PUT", "items/ai-answers/d%u/a", "2"},
+    {"PATCH", "sessions/t%u", "{\"user_id\":\"u\"}"},
 };
 
 /* False if nobody answered. */

@@ -223,6 +223,42 @@ static void deleted_data_comes_back_while_the_tenant_writes(void **state)
     f.n_unfinished--;
 }
 
+#define NOTES     NS "items/@session/chat/notes"
+#define THREAD    NS "items/lg-py/threads/ai-chat.chat"
+#define CHAT_BACK "$hf namespace restore default $archive --to-revision $(cat then) --session chat "
+#define OF_CHAT   "FROM m.items WHERE key IN ('@session/chat/notes', 'lg-py/threads/ai-chat.chat')"
+
+static void a_sessions_items_follow_it_in_the_mirror_and_in_a_restore(void **state)
+{
+    (void)state;
+    f.n_unfinished++;
+    call(201, "PUT", NS "sessions/chat", "{\"user_id\":\"guest\"}");
+    call(201, "PUT", NS "sessions/chat2", "{}");
+    call(201, "PUT", NOTES "?user_id=guest", "1");
+    call(201, "PUT", THREAD, "2");
+    call(201, "PUT", THREAD "2", "3");
+    await_mirror("count(*) = 2 " OF_CHAT);
+    call(200, "PATCH", NS "sessions/chat", "{\"user_id\":\"ada\"}");
+    note_revision();
+    await_mirror("count(*) = 2 " OF_CHAT " AND user_id = 'ada'");
+    call(204, "DELETE", THREAD "2", NULL);
+    call(204, "DELETE", NS "sessions/chat", NULL);
+    await_mirror("count(*) = 0 " OF_CHAT);
+
+    run(0, "3 missing, 0 different, 0 unchanged; 3 written", "$hf archive now; " CHAT_BACK "--yes");
+    await_mirror("count(*) = 2 " OF_CHAT " AND user_id = 'ada'");
+    call(404, "GET", THREAD "2", NULL);
+
+    /* A chat that was cleared since gets its items back only together with its old contents. */
+    call(200, "PATCH", NS "sessions/chat", "{\"state\":{\"cleared\":true}}");
+    call(204, "DELETE", THREAD, NULL);
+    run(0, "0 missing, 1 different, 0 unchanged; 0 written", CHAT_BACK "--yes");
+    run(0, "1 missing, 1 different, 1 unchanged; 2 written", CHAT_BACK "--yes --overwrite");
+    call(200, "GET", THREAD, NULL);
+    call(200, "GET", NOTES, NULL);
+    f.n_unfinished--;
+}
+
 static void what_exceeds_a_quota_is_named(void **state)
 {
     (void)state;
@@ -438,6 +474,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(deleted_data_comes_back_while_the_tenant_writes),
+        cmocka_unit_test(a_sessions_items_follow_it_in_the_mirror_and_in_a_restore),
         cmocka_unit_test(what_exceeds_a_quota_is_named),
         cmocka_unit_test(a_namespace_is_copied_and_rolled_back),
         cmocka_unit_test(an_export_from_an_archive_equals_the_live_one),

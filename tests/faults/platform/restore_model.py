@@ -12,11 +12,21 @@ from pathlib import Path
 from harness import require, require_equal
 
 
+def item_key_of(session_path):
+    return f"@session/{session_path.removeprefix('sessions/')}/thread"
+
+
 @dataclasses.dataclass
 class Namespace:
     owners: dict = dataclasses.field(default_factory=dict)  # Path of a session or item: its user.
     keys: set = dataclasses.field(default_factory=set)  # Idempotency keys with a stored response.
     records: set = dataclasses.field(default_factory=set)  # Numbers of the erasures that it lists.
+
+    def session_items(self):
+        """The key and the user of each item that belongs to a session. Every session has one, which
+        ends with it, comes back with it, and has its user."""
+        paths = (path for path in self.owners if path.startswith("sessions/"))
+        return {item_key_of(path): self.owners[path] for path in paths}
 
 
 @dataclasses.dataclass

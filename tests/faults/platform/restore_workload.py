@@ -6,7 +6,7 @@ import itertools
 
 from client import Client
 from harness import eventually, require_equal
-from restore_model import Erasure, Namespace, TokenWrite, Transfer
+from restore_model import Erasure, Namespace, TokenWrite, Transfer, item_key_of
 
 USERS = [f"user{n}" for n in range(24)]
 TOKENS = [f"token{n}" for n in range(8)]
@@ -48,7 +48,12 @@ class Workload:
             path = f"sessions/s{next(self._ids)}-"
             user = self.random.choice([user] * 5 + [None])
             body = {"events": [{"type": "question", "data": 1}], "create": {"user_id": user}}
-            response = await self.client.post(f"/v1/namespaces/{name}/{path}/events", body)
+            item = f"items/{item_key_of(path)}" + (f"?user_id={user}" if user else "")
+            ops = [
+                {"method": "POST", "path": f"{path}/events", "body": body},
+                {"method": "PUT", "path": item, "body": 1},
+            ]
+            response = await self.client.post(f"/v1/namespaces/{name}/transactions", {"ops": ops})
         else:
             path = f"items/i{next(self._ids)}-"  # No key is a prefix of another.
             response = await self.client.put(f"/v1/namespaces/{name}/{path}?user_id={user}", 1)
@@ -167,6 +172,15 @@ class Workload:
         await asyncio.sleep(0.005)
         return self.model.add_point(row["revision"], row["updated_at"])
 
+    async def _await_session_items(self, name, wanted):
+        """A purge may still be deleting some, or changing their user."""
+
+        async def are_as_wanted():
+            rows = await self.client.list(f"/v1/namespaces/{name}/items?prefix=@session/")
+            return {row["key"]: row["user_id"] for row in rows} == wanted
+
+        await eventually(are_as_wanted, f"the sessions in {name} have the items {wanted}", 0.02)
+
     async def read_contents(self):
         """As State.contents(), after the running erasures."""
         owners = {}
@@ -176,6 +190,7 @@ class Workload:
             items = await self.client.list(f"/v1/namespaces/{name}/items?prefix=i")
             owners[name] = {f"sessions/{row['id']}": row["user_id"] for row in sessions}
             owners[name] |= {f"items/{row['key']}": row["user_id"] for row in items}
+            await self._await_session_items(name, Namespace(owners[name]).session_items())
         tokens = await self.client.list("/v1/tokens")
         return owners, {row["name"]: row["sha256"][0] for row in tokens if row["name"] in TOKENS}
 

@@ -246,6 +246,13 @@ static const struct number due_kinds[] = {
 static const struct number purge_kinds[] = {
     NUMBER(PURGE_EVENTS), NUMBER(PURGE_NAMESPACE), NUMBER(PURGE_HELD),
     NUMBER(PURGE_AGENT),  NUMBER(PURGE_USER),      NUMBER(PURGE_STEPS),
+    NUMBER(PURGE_ITEMS),
+};
+
+static const struct number owner_conflicts[] = {
+    NUMBER(OWNER_DIFFERS_ID),
+    NUMBER(OWNER_DIFFERS_SESSION),
+    NUMBER(OWNER_DIFFERS_ITEM),
 };
 
 static const struct number image_kinds[] = {
@@ -429,6 +436,7 @@ static const struct {
     ALL(import_skips, IMPORT_SKIPS),
     SOME(due_kinds),
     SOME(purge_kinds),
+    SOME(owner_conflicts),
     SOME(image_kinds),
     SOME(object_kinds),
     SOME(object_codecs),

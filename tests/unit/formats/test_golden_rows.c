@@ -190,8 +190,9 @@ static void rows_are_as_they_were(void **state)
         (struct removed_member_row){1, TEXT("n1"), TEXT("h:1"), TEXT("h:2"), false, 2});
     check_origin_row("origin_row", (struct origin_row){.revision = 1, .numbers_above = 2});
     check_erasure_row("erasure_row", (struct erasure_row){1, TEXT("user"), ERASURE_TASKS,
-                                                          TEXT("key"), 2, 3, 4, 5, 6, 7, 0});
+                                                          TEXT("key"), 2, 3, 4, 5, 6, 7, 0, 0});
     check_erasure_row("erasure_row-user_hash", (struct erasure_row){.id = 1, .user_hash = 8});
+    check_erasure_row("erasure_row-next_task", (struct erasure_row){.id = 1, .next_task = 9});
     check_token_row(
         "token_row",
         (struct token_row){

@@ -13,6 +13,7 @@
 #include "storage/schema/keys.h"
 #include "storage/schema/rows.h"
 #include "storage/state/change.h"
+#include "storage/state/expiry.h"
 #include "tests/lib/base/golden.h"
 #include "tests/lib/storage/state.h"
 
@@ -179,6 +180,25 @@ static void the_same_entries_give_the_same_records(void **state)
     state_view_end(f);
 }
 
+static void a_purge_of_items_keeps_its_bytes(void **state)
+{
+    struct state_fixture *f = *state;
+    const struct key key = key_purge(PURGE_ITEMS, 1, 2);
+    struct slice payload;
+    struct purge purge;
+    struct txn *txn;
+
+    assert_int_equal(txn_begin_write(f->store, &txn, NULL), STATUS_OK);
+    assert_int_equal(purge_add_items(txn, 1, 2, 3, TEXT("@session/s/a")), STATUS_OK);
+
+    assert_int_equal(txn_get(txn, key_slice(&key), &payload), STATUS_OK);
+    golden_check("purge-items", payload);
+    assert_int_equal(purge_next(txn, &purge), STATUS_OK);
+    assert_int_equal(purge.below_seq, 3);
+    assert_true(slice_equals(purge.position, TEXT("@session/s/a")));
+    txn_abort(txn);
+}
+
 /* --- Using them --- */
 
 static void put_records(struct txn *txn)
@@ -286,6 +306,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(the_same_entries_give_the_same_records, state_setup,
+                                        state_teardown),
+        cmocka_unit_test_setup_teardown(a_purge_of_items_keeps_its_bytes, state_setup,
                                         state_teardown),
         cmocka_unit_test_setup_teardown(stored_state_is_read_and_gone_on_with, state_setup,
                                         state_teardown),

@@ -12,6 +12,7 @@
 
 #define CHAT    NS "/sessions/chat"
 #define CART    NS "/items/cart"
+#define NOTES   NS "/items/@session/chat/notes"
 #define TX      NS "/transactions"
 #define DIFFERS "/problems/owner-differs"
 
@@ -171,13 +172,17 @@ static void an_erasure_finds_updated_records(void **state)
     expect(f, "GET", NS "/sessions", NULL, 200, "\"items\":[]");
 }
 
-static void a_put_transfers_an_item(void **state)
+static void a_put_transfers_an_item_only_with_if_match(void **state)
 {
     struct api_fixture *f = *state;
 
     expect(f, "PUT", CART "?user_id=ada", "3", 201, NULL);
 
-    expect(f, "PUT", CART "?user_id=bob", "4", 200, OF_BOB);
+    expect(f, "PUT", CART "?user_id=bob", "4", 409, "the item belongs to another user");
+    assert_null(strstr(reply_body(f->last), "ada"));
+    expect(f, "POST", CART "?add=1&user_id=bob", NULL, 409, DIFFERS);
+    expect(f, "PATCH", CART "?user_id=bob", "{\"a\":1}", 409, DIFFERS);
+    (void)api_expect(f, "PUT", CART "?user_id=bob", "If-Match: *\r\n", "4", 200, OF_BOB);
 }
 
 static void a_user_can_be_removed_on_purpose(void **state)
@@ -254,6 +259,65 @@ static void an_id_past_its_retention_is_free_for_another_agent(void **state)
     create_tasks(f, ORDER(SHIPPING), 201, SHIPPING);
 }
 
+/* --- The tasks and items of a session --- */
+
+static void a_task_in_another_users_session_is_refused(void **state)
+{
+    struct api_fixture *f = *state;
+
+    expect(f, "PUT", CHAT, "{" OF_ADA "}", 201, NULL);
+
+    create_tasks(f, ORDER(MAILER ",\"session_id\":\"chat\"," OF_BOB), 409, DIFFERS);
+
+    assert_non_null(strstr(reply_body(f->last), "\"session_id\":\"chat\""));
+    assert_null(strstr(reply_body(f->last), "task_id"));
+    assert_null(strstr(reply_body(f->last), "ada"));
+}
+
+static void a_guests_task_ends_with_its_effects_after_a_sign_in(void **state)
+{
+#define OF_GUEST "\"session_id\":\"chat\",\"user_id\":\"guest\""
+    struct api_fixture *f = *state;
+
+    expect(f, "PUT", CHAT, "{\"user_id\":\"guest\"}", 201, NULL);
+    expect(f, "PUT", NOTES "?user_id=guest", "1", 201, NULL);
+    create_tasks(f, ORDER(MAILER "," OF_GUEST), 201, NULL);
+    expect(f, "PATCH", CHAT, "{" OF_ADA "}", 200, NULL);
+    fake_node_pass(f->node, 1);
+    expect(f, "GET", NS "/items", NULL, 200, OF_ADA);
+
+    expect(f, "POST", TX,
+           "{\"ops\":[{\"method\":\"POST\",\"path\":\"tasks/order/cancel\",\"body\":{}},"
+           "{\"method\":\"PUT\",\"path\":\"items/@session/chat/notes?user_id=guest\",\"body\":2},"
+           "{\"method\":\"POST\",\"path\":\"tasks\",\"body\":{\"tasks\":[{" MAILER "," OF_GUEST
+           "}]}}]}",
+           200, NULL);
+}
+
+static void an_item_without_its_session_is_refused(void **state)
+{
+    struct api_fixture *f = *state;
+
+    expect(f, "PUT", NOTES, "1", 404, "part of the session \\\"chat\\\", which does not exist");
+    expect(f, "POST", TX,
+           "{\"ops\":[{\"method\":\"PUT\",\"path\":\"items/@session/chat/notes\",\"body\":1}]}",
+           404, "\"session_id\":\"chat\"");
+}
+
+static void an_erasure_takes_what_a_session_has_without_a_user(void **state)
+{
+    struct api_fixture *f = *state;
+
+    expect(f, "PUT", CHAT, "{" OF_ADA "}", 201, NULL);
+    expect(f, "PUT", NOTES, "1", 201, OF_NOBODY);
+    create_tasks(f, ORDER(MAILER ",\"session_id\":\"chat\""), 201, OF_NOBODY);
+
+    erase_ada(f);
+
+    expect(f, "GET", NS "/items", NULL, 200, "\"items\":[]");
+    expect(f, "GET", NS "/tasks", NULL, 200, "\"items\":[]");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
 
 int main(void)
@@ -268,13 +332,17 @@ int main(void)
         TEST(a_session_without_a_user_is_shared),
         TEST(a_patch_transfers_a_session),
         TEST(an_erasure_finds_updated_records),
-        TEST(a_put_transfers_an_item),
+        TEST(a_put_transfers_an_item_only_with_if_match),
         TEST(a_user_can_be_removed_on_purpose),
         TEST(a_task_id_of_another_agent_or_user_is_refused),
         TEST(a_repeated_task_is_a_duplicate),
         TEST(a_refused_id_creates_none_of_the_tasks),
         TEST(a_child_cannot_take_another_agents_id),
         TEST(an_id_past_its_retention_is_free_for_another_agent),
+        TEST(a_task_in_another_users_session_is_refused),
+        TEST(a_guests_task_ends_with_its_effects_after_a_sign_in),
+        TEST(an_item_without_its_session_is_refused),
+        TEST(an_erasure_takes_what_a_session_has_without_a_user),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
