@@ -51,7 +51,7 @@ static enum status find_any_item(struct execution *execution, const struct sessi
 {
     struct item_row row;
 
-    return execution->feature_level >= FEATURE_LEVEL_SESSION_ITEMS
+    return execution->feature_level >= FEATURE_LEVEL_SESSION_ITEMS && execution->counters.items > 0
                ? seek_item(execution, session->id, slice_of(NULL, 0), &row)
                : STATUS_END;
 }
