@@ -77,7 +77,8 @@ async function take(scope: Scope, key: string, { ttl_ms, wait_ms = 30_000, signa
         error instanceof PreconditionFailed ||
         error instanceof Unavailable ||
         error instanceof OutcomeUnknown ||
-        isAbsence(error)
+        // The lock has expired before its renewal. A PUT gets 404 if the key belongs to a missing session.
+        (isAbsence(error) && (error as NotFound).method !== 'PUT')
       if (!mayPass || now() >= end) throw error
       await sleep(Math.min(backoff.next(), end - now()), signal)
     }

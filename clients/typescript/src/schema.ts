@@ -770,7 +770,7 @@ export interface components {
             lane?: string | null;
             /** @description How many of the lane's tasks can run concurrently. Default: 1. */
             parallel?: number | null;
-            /** @description Default: "queue". */
+            /** @description Tasks of two different users do not replace each other. Default: "queue". */
             when_busy?: components["schemas"]["WhenBusy"] | null;
             /** @description The id of a task that waits for this one to finish. */
             blocks?: string | null;
@@ -889,6 +889,8 @@ export interface components {
             needs?: string;
             /** @description With busy: the conflicting task. With owner-differs: the id that another task has. */
             task_id?: string;
+            /** @description With not-found: the session that the item's key names. With owner-differs: the session of the new task. */
+            session_id?: string;
             /** @description With owned: the owner, as AGENT/INSTANCE. */
             holder?: string;
             /** @description With owned: the owner's registered address. */

@@ -18,11 +18,12 @@ from langgraph.runtime import Runtime
 from langgraph.types import Command, Send, interrupt
 
 from chat_lib import Assistant, Call, Chat, count_events_read
-from cluster import until
+from cluster import erase, until
 from holdfast_client import Release
 from holdfast_client.ai import chat_thread_id
 from holdfast_client.ai._calls import INTERRUPTED
 from holdfast_client.langgraph import HoldfastSaver, answer_chat
+from langgraph_lib import keys_of
 from steps_lib import working
 
 THREAD = {"configurable": {"thread_id": chat_thread_id("chat")}}
@@ -134,6 +135,30 @@ def test_the_thread_follows_a_chat_that_has_a_new_user(hf, assistant):
         chat._task["user_id"] = "bob"
         assert chat.ask("milk") == ["Half and tea+milk"]
     assert [thread.user_id for thread in graph.checkpointer.threads()] == ["bob"]
+
+
+def test_the_erasure_of_a_chats_former_user_leaves_its_thread(hf, assistant):
+    with chatting(hf, shop_of(assistant)) as chat:
+        chat.ask("tea")
+        hf.sessions.patch(chat.id, user_id="bob")
+        erase(hf, "ann")
+        chat._task["user_id"] = "bob"
+        assert chat.ask("milk") == ["Half and tea+milk"]
+
+
+@pytest.mark.parametrize("ending", ["deletion", "expiry", "erasure"])
+def test_the_thread_ends_with_its_chat(hf, ending):
+    with chatting(hf, graph_of(hf, say)) as chat:
+        chat.ask("tea")
+    assert keys_of(hf, "lg-py/")
+    if ending == "deletion":
+        hf.sessions.delete(chat.id)
+    elif ending == "expiry":
+        hf.sessions.patch(chat.id, ttl_ms=1)
+    else:
+        hf.sessions.patch(chat.id, user_id="bob")
+        erase(hf, "bob")
+    until(lambda: not keys_of(hf, "lg-py/"))
 
 
 def test_the_log_is_read_only_back_to_the_mark(hf, assistant, monkeypatch):

@@ -159,3 +159,11 @@ test('the task that transfers a thread can answer its second interrupt', async (
   await hf.sessions.patch('t', { user_id: 'ada' })
   assert.equal(await runInSession(hf, graph, new Command({ resume: '2' })), '12')
 })
+
+test("an erasure removes a task without a user from the user's session, and the thread that it has written", async () => {
+  const hf = await emptyClient(cluster)
+  await hf.sessions.put('t', { user_id: 'ada' })
+  await runInSession(hf, graphOf(hf), HELLO)
+  await erase(hf, 'ada')
+  assert.deepEqual([await rowsOf(hf), await hf.tasks.list().toArray()], [[], []])
+})

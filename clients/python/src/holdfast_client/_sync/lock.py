@@ -50,7 +50,9 @@ def _take(
             return lock, since
         except HoldfastError as error:
             may_pass = isinstance(error, PreconditionFailed | Unavailable | OutcomeUnknown)
-            if has_passed(end) or not (may_pass or is_absence(error)):
+            # A PUT gets 404 if the key belongs to a missing session.
+            has_expired = is_absence(error) and error.method != "PUT"
+            if has_passed(end) or not (may_pass or has_expired):
                 raise
         sleep_until(min(now() + backoff.next(), end))
 
