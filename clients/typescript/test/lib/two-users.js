@@ -15,7 +15,7 @@ export const SECRET = 'my diagnosis'
 const HERS = new RegExp(`\\bada\\b|${SECRET}`)
 
 /** The lines of an export, without its header and its end. */
-async function exportOf({ endpoints, namespace, token = '', ca = '' }) {
+export async function exportOf({ endpoints, namespace, token = '', ca = '' }) {
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-export.'))
   const file = join(directory, 'export.jsonl')
   const env = { ...process.env, HOLDFAST_ENDPOINTS: String(endpoints), HOLDFAST_TOKEN: token, HOLDFAST_CA: ca }

@@ -18,16 +18,17 @@ import { LATER_QUESTION, QUESTION } from './provider.js'
 const HERE = fileURLToPath(new URL('.', import.meta.url))
 const POLL_MS = 150
 
+const isJavaScript = (files) => 'main.js' in files
+
 /** A process of host.js or host.py. */
 class Host {
   /** What it has printed. */
   log = ''
 
   constructor(files, cwd) {
-    const command =
-      'main.js' in files
-        ? [process.execPath, join(HERE, 'host.js')]
-        : [join(TOP, 'build-python/bin/python'), join(HERE, 'host.py')]
+    const command = isJavaScript(files)
+      ? [process.execPath, join(HERE, 'host.js')]
+      : [join(TOP, 'build-python/bin/python'), join(HERE, 'host.py')]
     const env = { ...BARE_ENV, PYTHONPATH: join(TOP, 'clients/python/src') }
     this.files = files
     this.process = spawn('setpriv', ['--pdeathsig', 'KILL', ...command], { cwd, env })
@@ -43,9 +44,9 @@ class Host {
     return JSON.parse(value)
   }
 
-  run({ gate, hf }) {
+  run({ gate, hf }, files = this.files) {
     return this.#command({
-      files: this.files,
+      files,
       env: { GATE: gate.url, HOLDFAST_ENDPOINTS: gate.url, HOLDFAST_NAMESPACE: hf.namespace },
     })
   }
@@ -108,8 +109,9 @@ export class Table {
   #hosts = []
   #cells = []
 
-  static async start(t, program, size) {
-    const table = Object.assign(new Table(), { program, cluster: await Cluster.start({ size }) })
+  /** `flags` are those of the nodes. */
+  static async start(t, program, size, flags) {
+    const table = Object.assign(new Table(), { program, cluster: await Cluster.start({ size, flags }) })
     const modules = join(table.cluster.directory, 'node_modules')
     mkdirSync(modules)
     for (const name of readdirSync(join(PACKAGE, 'node_modules')))
@@ -125,6 +127,26 @@ export class Table {
   #host(filesOf) {
     this.#hosts.push(new Host(filesOf(this.program.page), this.cluster.directory))
     return this.#hosts.at(-1)
+  }
+
+  /** The last process for the language of these files, or a new one. */
+  hostFor(files) {
+    const host = this.#hosts.findLast((each) => isJavaScript(each.files) === isJavaScript(files))
+    return host ?? this.#host(() => files)
+  }
+
+  /** Continues with another program in the same processes, which saves their imports. */
+  async switchTo(program) {
+    await this.closeWorkers()
+    const hostOf = (files) => files && Object.assign(this.hostFor(files), { files })
+    this.program = program
+    this.worker = hostOf(program.files(program.page))
+    this.agent = hostOf(program.agent?.(program.page))
+  }
+
+  /** Returns when their handlers have ended. */
+  closeWorkers() {
+    return Promise.all([this.worker.closeWorkers(), this.agent?.closeWorkers()])
   }
 
   async #close() {
@@ -143,7 +165,7 @@ export class Table {
 
   /** Ends the previous cells. Returns one new cell for each point, in which the user has asked the question. */
   async cells(points, prepare = () => {}) {
-    await Promise.all([this.worker.closeWorkers(), this.agent?.closeWorkers()])
+    await this.closeWorkers()
     for (const { gate } of this.#cells.splice(0)) gate.close()
     const leader = await this.cluster.leader()
     const endpoints = new Set([leader.url, ...this.cluster.endpoints])

@@ -7,8 +7,8 @@ import { randomUUID } from 'node:crypto'
 import { aguiHandler } from 'holdfast-client/ag-ui'
 import { chatHandler } from 'holdfast-client/ai'
 
-const CHAT = 'chat'
-const USER = 'ada'
+export const CHAT = 'chat'
+export const USER = 'ada'
 // By default, a route's finished task is removed after a minute, which a busy machine may need to look at it.
 const ROUTE = { user: () => USER, task: { retention_ms: 3_600_000 } }
 const eventsOf = async (hf) => ((await hf.sessions.get(CHAT)) ? hf.sessions.events(CHAT).toArray() : [])
