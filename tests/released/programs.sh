@@ -51,16 +51,21 @@ graphs.py            trim-py   9
 rounds.mjs           round-js  9
 rounds.py            round-py  9'
 
-# run_programs NAME PHASE PREFIX RELEASE: against the node at $url. Prints the name of each body that they execute.
+# run_program NAME PROGRAM PHASE PREFIX RELEASE: against the node at $url.
+run_program() {
+    local command=(python "$top/tests/released/$2")
+    [[ $2 == *.py ]] || command=(node "$work/$1/tests/released/$2")
+    HOLDFAST_ENDPOINTS=$url PYTHONPATH=$work/$1/python:$top/clients/python/tests \
+        timeout --foreground "$patience_s" "${command[@]}" "${@:3}" </dev/null ||
+        fail "$2 failed in the phase $3, with the $1 clients and the data of release $5"
+}
+
+# run_programs NAME PHASE PREFIX RELEASE: all of the table. Prints the name of each body that they execute.
 run_programs() {
-    local program prefix first command
+    local program prefix first
     while read -r program prefix first; do
         [[ -n $program && $4 -ge $first ]] || continue
-        command=(python "$top/tests/released/$program")
-        [[ $program == *.py ]] || command=(node "$work/$1/tests/released/$program")
-        HOLDFAST_ENDPOINTS=$url PYTHONPATH=$work/$1/python:$top/clients/python/tests \
-            timeout --foreground "$patience_s" "${command[@]}" "$2" "$3-$prefix" "$4" </dev/null ||
-            fail "$program failed in the phase $2, with the $1 clients and the data of release $4"
+        run_program "$1" "$program" "$2" "$3-$prefix" "$4"
     done <<<"$programs_table"
 }
 
