@@ -65,6 +65,8 @@ export interface StepHost {
 
 type Kind = StepRecord['kind']
 type Work = (step: RunningStep) => unknown
+/** Returns an error if the run must not continue with a wait, or with its completion. */
+type Guard = (next: 'wait' | 'completion') => Error | undefined
 
 /** A stored value that the handler may reject, so that the next attempt computes another. */
 export interface Rejectable {
@@ -86,8 +88,9 @@ export class Steps {
   readonly #host: StepHost
   readonly #store: StepStore
   readonly #order: StepOrder
-  /** Each returns an error if the run must not continue with a wait or its completion. */
-  readonly #guards: (() => Error | undefined)[] = []
+  readonly #guards: Guard[] = []
+  /** By label: the steps and waits that the run must begin before it does anything new, with the errors if it does not. */
+  readonly #expected = new Map<string, unknown>()
   /** The errors that are stored as failures with attempts left. */
   readonly #retried = new Set<unknown>()
   /** Two steps were pending at once, so the task's counter of attempts says nothing about either. */
@@ -143,10 +146,6 @@ export class Steps {
     return this.#host.waitsAfter(error)
   }
 
-  warn(error: Error): void {
-    this.#host.cluster.warn(error)
-  }
-
   nextTurn(): Promise<void> {
     return this.#host.cluster.nextTurn()
   }
@@ -197,14 +196,23 @@ export class Steps {
     })
   }
 
-  addGuard(guard: () => Error | undefined): void {
+  /**
+   * Until the run begins this step or wait, it may only replay steps. Anything else ends it with the error. If the step
+   * is executing, its exception is no failure, and it can begin again.
+   */
+  expect(kind: Kind, name: string, error: unknown): void {
+    this.#expected.set(labelOf(kind, name), error)
+  }
+
+  addGuard(guard: Guard): void {
     this.#guards.push(guard)
   }
 
   /** Ends the run if a guard objects. */
-  checkGuards(): void {
+  checkGuards(next: Parameters<Guard>[0] = 'completion'): void {
+    this.#endIfExpecting()
     for (const guard of this.#guards) {
-      const error = this.#isOver ? undefined : guard()
+      const error = this.#isOver ? undefined : guard(next)
       if (error) this.#end({ error })
     }
   }
@@ -282,6 +290,10 @@ export class Steps {
     return this.#interruption()
   }
 
+  #endIfExpecting(): void {
+    for (const error of this.#expected.values()) this.#end({ error })
+  }
+
   #lose(): TaskStopped {
     this.#host.stop('lost')
     return new TaskStopped('lost')
@@ -322,7 +334,9 @@ export class Steps {
       this.#host.cluster.warn(misuse(`${label} of task ${this.#host.row.id} began after its run ended: ${remedy}`))
     }
     this.refuseInsideStep(label, 'call it from the handler, before or after that step')
-    if (kind === 'wait' && this.#pending.size === 0) this.checkGuards()
+    this.#expected.delete(label)
+    if (kind === 'step' && this.#store.history.positionOf(name) === undefined) this.#endIfExpecting()
+    if (kind === 'wait' && this.#pending.size === 0) this.checkGuards('wait')
     if (this.#isOver) throw this.#interruption()
     try {
       is.label(name, 'its name')
@@ -440,6 +454,10 @@ export class Steps {
   async #exceptionAfter({ name, invalidEffect }: StepBody, error: unknown, options?: StepOptions): Promise<unknown> {
     const { cluster, row, signal, describe } = this.#host
     if (signal.aborted) return error
+    if (this.#expected.has(labelOf('step', name))) {
+      this.#names.step.delete(name)
+      return error
+    }
     if (error instanceof Release || error instanceof RunEnded) return this.#end({ error })
     if (error !== undefined && error === invalidEffect)
       return this.#end({ error: misuse(`${labelOf('step', name)} has an invalid effect: ${messageOf(error)}`, error) })

@@ -77,6 +77,8 @@ export function interrupted(message: UIMessage): UIMessage {
 const isNewResult = (part: Part, old: Part | undefined): boolean =>
   isToolUIPart(part) && isFinished(part) && old !== undefined && isToolUIPart(old) && !isFinished(old)
 
+const outlastsAttempt = (part: Part): boolean => canComeFromTool(part) || part.type === 'steering-message'
+
 /** The part of an answer that the next attempt continues. Its first `stored` parts keep their places. */
 export function upToLastResult(message: UIMessage, stored: Part[]): UIMessage {
   const added = message.parts.slice(stored.length).filter((part) => !isToolUIPart(part) || isFinished(part))
@@ -87,9 +89,9 @@ export function upToLastResult(message: UIMessage, stored: Part[]): UIMessage {
     return isToolUIPart(part) && !isFinished(part) ? old : part
   })
   const hasNewResult = end > 0 || earlier.some((part, i) => isNewResult(part, stored[i]))
-  // What the finished tools have written follows their calls, up to the next step.
+  // What the finished tools have written follows their calls, up to the next step. So do the messages that steer it.
   const next = added.findIndex((part, i) => i >= end && part.type === 'step-start')
-  const written = hasNewResult ? added.slice(end, next < 0 ? undefined : next).filter(canComeFromTool) : []
+  const written = hasNewResult ? added.slice(end, next < 0 ? undefined : next).filter(outlastsAttempt) : []
   const kept = [...added.slice(0, end), ...written]
   return { ...message, parts: [...earlier, ...interrupted({ ...message, parts: kept }).parts] }
 }

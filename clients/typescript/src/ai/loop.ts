@@ -7,10 +7,10 @@ import type { StepHistory } from '../step-history.js'
 import { labelOf, misuse } from '../step-rules.js'
 import { stepsOf, type Steps } from '../steps.js'
 import { RunEnded } from '../task-errors.js'
-import { notesOf } from './model-notes.js'
-import { acceptStoredCalls, type SchemaOwner, type ToolCall } from './stored-calls.js'
+import { notesOf, type PromptMessage } from './model-notes.js'
+import { acceptStoredCalls, repairOf, type SchemaOwner, type ToolCall } from './stored-calls.js'
 import type { ToolParts } from './tool-parts.js'
-import { toolInStep, type Tool, type ToolPlace } from './tool-steps.js'
+import { toolInStep, type Outcome, type Tool, type ToolOptions, type ToolPlace } from './tool-steps.js'
 
 /** What a loop uses of the answer that `answerWith` is writing. */
 export interface Answer {
@@ -20,15 +20,30 @@ export interface Answer {
 
 interface GivenTool extends Partial<Tool>, SchemaOwner {
   needsApproval?: boolean | ((input: unknown, call: { toolCallId: string }) => unknown)
+  /** Of a tool that calls others, as in code mode. The SDK executes the tool that `bind` returns. */
+  experimental_toolCaller?: { bind?(tools: Record<string, GivenTool>): GivenTool }
+}
+
+/** What the loops of a run share. A model from `prepareStep` calls the tools of another loop, and sees their results. */
+interface Shared {
+  toolNames: Set<string>
+  /** By id: the calls in the latest response that has used it. */
+  calls: Map<string, ToolCall[]>
 }
 
 const REJECTED = 'This call was rejected, and has not run.'
+const OTHER_MODEL = 'give each model that prepareStep returns its own durable() with a name'
 
 // Like the SDK's own.
 const newId = createIdGenerator({ prefix: 'aitxt', size: 24 })
 
-/** By run: the names of the tools of all its loops. A model from `prepareStep` sees the results of another loop's. */
-const durableTools = new WeakMap<object, Set<string>>()
+/** By run. */
+const shared = new WeakMap<object, Shared>()
+/** By the `execute` of a wrapped tool, which also the SDK's copies of that tool have. */
+const originals = new WeakMap<object, GivenTool>()
+
+const mentions = (messages: PromptMessage[], id: string): boolean =>
+  messages.some(({ content }) => Array.isArray(content) && content.some(({ toolCallId }) => toolCallId === id))
 
 export class Loop {
   readonly tools: Record<string, GivenTool | undefined>
@@ -36,7 +51,7 @@ export class Loop {
   readonly #steps: Steps | undefined
   readonly #answer: Answer | undefined
   readonly #name: string
-  readonly #durableTools: Set<string>
+  readonly #shared: Shared
   #prefix: string
   /** Of the last model call. It is 0 for the calls that were approved before the loop. */
   #number = 0
@@ -49,6 +64,7 @@ export class Loop {
   #due: string | undefined
   #restoreTools: (() => void) | undefined
   #approvalId: string | undefined
+  #stream: { signal: AbortSignal | undefined; recorded: Promise<unknown> } | undefined
 
   constructor(task: RunningTask, tools: object, name: string | undefined, answer: Answer | undefined) {
     this.#task = task
@@ -58,16 +74,29 @@ export class Loop {
     // The message that a retried chat continues already has the results of those records.
     this.#due = answer?.stepPrefix ? undefined : `${this.#name}tool/0/`
     const given = Object.entries(tools as Record<string, GivenTool | undefined>)
-    this.tools = Object.fromEntries(given.map(([name, tool]) => [name, tool && this.#wrap(tool)]))
-    this.#durableTools = durableTools.get(this.#steps ?? task) ?? new Set()
-    durableTools.set(this.#steps ?? task, this.#durableTools)
-    for (const [name] of given) this.#durableTools.add(name)
+    this.tools = Object.fromEntries(given.map(([name, tool]) => [name, tool && this.#wrap(name, tool)]))
+    this.#shared = shared.get(this.#steps ?? task) ?? { toolNames: new Set(), calls: new Map() }
+    shared.set(this.#steps ?? task, this.#shared)
+    for (const [name] of given) this.#shared.toolNames.add(name)
     this.#steps?.addGuard(() => this.#unusedRecord())
   }
 
   /** Whether the calls of this tool are steps. */
   isDurable(toolName: string): boolean {
-    return this.#durableTools.has(toolName)
+    return this.#shared.toolNames.has(toolName)
+  }
+
+  /** Records a stream. The SDK repeats an interrupted call at once, so this first waits for the end of an aborted one. */
+  inTurn<T>(signal: AbortSignal | undefined, record: () => Promise<T>): Promise<T> {
+    const recorded = this.#stream?.signal?.aborted ? this.#stream.recorded.then(record, record) : record()
+    this.#stream = { signal, recorded }
+    return recorded
+  }
+
+  /** The executing model call was aborted. That fails the attempt, unless the SDK makes the call again. */
+  withdraw(step: string, error: unknown): void {
+    this.#number--
+    this.#steps?.expect('step', step, error)
   }
 
   /** Begins a model call, and returns the name of its step. */
@@ -120,9 +149,14 @@ export class Loop {
   noteToolCalls(calls: ToolCall[]): void {
     const due = (this.#due = `${this.#prefix}tool/${this.#number}/`)
     const isStored = ({ toolCallId }: ToolCall): boolean => this.#history?.has(due + segmentOf(toolCallId)) ?? false
+    for (const call of calls) {
+      Object.assign(call, (this.#history?.peek(due + segmentOf(call.toolCallId)) as Outcome | undefined)?.repair)
+      this.#shared.calls.set(call.toolCallId, [])
+    }
+    for (const call of calls) this.#shared.calls.get(call.toolCallId)?.push(call)
     // A stored call is replayed even if its tool is gone.
-    for (const { toolName } of calls.filter(isStored)) this.#durableTools.add(toolName)
-    this.#restoreTools = acceptStoredCalls(this.tools, calls, isStored, (tool) => this.#wrap(tool))
+    for (const { toolName } of calls.filter(isStored)) this.#shared.toolNames.add(toolName)
+    this.#restoreTools = acceptStoredCalls(this.tools, calls, isStored, (name, tool) => this.#wrap(name, tool))
   }
 
   /** The SDK asks for an id right after it has learned that a call needs approval. */
@@ -148,17 +182,36 @@ export class Loop {
     return `${this.#number}/${segmentOf(toolCallId)}${use > 1 ? `/${use}` : ''}`
   }
 
-  #wrap(tool: GivenTool): GivenTool {
-    const placeOf = (toolCallId: string): ToolPlace => {
-      const name = `${this.#prefix}tool/${this.#suffixOf('tool', toolCallId)}`
-      if (this.#wasRejected(toolCallId, name)) throw new Error(REJECTED)
-      return { name, round: `${this.#prefix}${this.#number}` }
-    }
-    return {
+  #placeOf(toolName: string, tool: GivenTool, input: unknown, { toolCallId, messages = [] }: ToolOptions): ToolPlace {
+    const name = `${this.#prefix}tool/${this.#suffixOf('tool', toolCallId)}`
+    if (this.#wasRejected(toolCallId, name)) throw new Error(REJECTED)
+    const [call, twin] = this.#shared.calls.get(toolCallId) ?? []
+    // A replay would ask that model again, and execute its new calls. The messages have the calls that were approved.
+    if (this.#steps && !call && messages.length > 0 && !mentions(messages, toolCallId) && !this.#history?.has(name))
+      this.#endIf(misuse(`the tool "${toolName}" was called by a model that is not durable: ${OTHER_MODEL}`))
+    const findRepair = async () => (call && !twin ? repairOf(call, toolName, tool, input) : undefined)
+    return { name, round: `${this.#prefix}${this.#number}`, findRepair }
+  }
+
+  #wrap(name: string, tool: GivenTool): GivenTool {
+    const placeOf = (input: unknown, options: ToolOptions): ToolPlace => this.#placeOf(name, tool, input, options)
+    const wrapped: GivenTool = {
       ...tool,
       ...(tool.execute && toolInStep(this.#task, tool as Tool, placeOf, this.#answer?.toolParts)),
+      ...this.#callerOf(name, tool),
       needsApproval: (input, call) => this.#needsApproval(tool, input, call),
     }
+    if (wrapped.execute) originals.set(wrapped.execute, tool)
+    return wrapped
+  }
+
+  /** The SDK makes this member not enumerable. Steps cannot be nested, so a caller and all its calls are one step. */
+  #callerOf(name: string, { experimental_toolCaller: caller }: GivenTool): GivenTool | undefined {
+    const bind = (tools: Record<string, GivenTool>): GivenTool => {
+      const given = Object.entries(tools).map(([key, tool]) => [key, originals.get(Object(tool.execute)) ?? tool])
+      return this.#wrap(name, caller?.bind?.(Object.fromEntries(given)) as GivenTool)
+    }
+    return caller && { experimental_toolCaller: caller.bind ? { ...caller, bind } : caller }
   }
 
   /** The SDK also asks about calls that are already approved, and denies those that need no approval. */

@@ -57,6 +57,9 @@ function noteResponse({ task, loop }: ModelCall, step: string, parts: Part[]): v
   steps.rejectable = { step, isRejectedBy }
 }
 
+/** Steering interrupts a call with such a signal, and then makes it again with a further message. */
+const mayBeInterruption = (signal?: AbortSignal): boolean => (Object(signal?.reason) as Error).name === 'AbortError'
+
 /** The step ends as soon as the task or the call is stopped, even if the model ignores its signal. */
 async function modelStep<Value extends Part[] | { content: Part[] }>(
   call: ModelCall,
@@ -76,6 +79,7 @@ async function modelStep<Value extends Part[] | { content: Part[] }>(
       return encode(withNotes(value, notes))
     } catch (error) {
       stopper.abort(error)
+      if (isStream && mayBeInterruption(options.abortSignal)) loop.withdraw(name, error)
       // Each try of a waiting task would repeat a tool that is not a step.
       const mayWait = toolsUsedIn(options.prompt).every((name) => loop.isDurable(name))
       throw mayWait ? flagOutage(exceptionFor(error)) : withOutage(exceptionFor(error), undefined)
@@ -114,6 +118,9 @@ function addMerged(parts: Part[], part: Part): void {
   }
 }
 
+const makesSdkAct = ({ type }: Part): boolean =>
+  type === 'finish' || (type.startsWith('tool-') && !type.startsWith('tool-input-'))
+
 /** Emits parts until the first that makes the SDK act. Returns the others when the step is stored. */
 async function recordStream(call: ModelCall, emit: (part: Part) => void): Promise<Part[]> {
   const live: Part[] = []
@@ -121,7 +128,7 @@ async function recordStream(call: ModelCall, emit: (part: Part) => void): Promis
     const held: Part[] = []
     const write = (part: Part): void => {
       if (part.type === 'error') throw part.error
-      const isHeld = held.length > 0 || part.type.startsWith('tool-') || part.type === 'finish'
+      const isHeld = held.length > 0 || makesSdkAct(part)
       addMerged(isHeld ? held : live, part)
       if (!isHeld) emit(part)
     }
@@ -136,7 +143,8 @@ async function recordStream(call: ModelCall, emit: (part: Part) => void): Promis
 /** A failure breaks the stream. After a mere `error` part, the SDK would return the text so far as the result. */
 async function* partsOf(call: ModelCall): AsyncGenerator<Part, void> {
   try {
-    const rest = yield* relay<Part, Part[]>((emit) => recordStream(call, emit))
+    const { loop, options } = call
+    const rest = yield* relay<Part, Part[]>((emit) => loop.inTurn(options.abortSignal, () => recordStream(call, emit)))
     yield* rest
   } catch (error) {
     if (error instanceof StepFailed) yield { type: 'error', error }

@@ -25,6 +25,37 @@ function inputOf({ input }: ToolCall): string | undefined {
   }
 }
 
+/** Undefined for a value with a bigint or a cycle, which a schema can return. */
+function jsonOf(value: unknown): string | undefined {
+  try {
+    return JSON.stringify(value)
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error
+    return undefined
+  }
+}
+
+/** What the application has made of a call that the SDK had rejected. A replay must not depend on another repair. */
+export type Repair = Pick<ToolCall, 'toolName' | 'input'>
+
+/** Undefined unless the model's call was repaired before the SDK executed this tool with this input. */
+export async function repairOf(
+  call: ToolCall,
+  toolName: string,
+  tool: SchemaOwner,
+  input: unknown,
+): Promise<Repair | undefined> {
+  const [executed, written] = [jsonOf(input), inputOf(call)]
+  if (executed === undefined) return undefined
+  const repair = { toolName, input: executed }
+  if (toolName !== call.toolName || written === undefined) return repair
+  if (written === executed) return undefined
+  // The schema may only have transformed the input. If it throws, the SDK has taken that as a rejection too.
+  const validate = async () => asSchema(tool.inputSchema).validate?.(JSON.parse(written))
+  const [result] = await Promise.allSettled([validate()])
+  return result.status === 'rejected' || result.value?.success === false ? repair : undefined
+}
+
 /** The tool's schema, which also accepts these inputs. */
 function widened(tool: SchemaOwner | undefined, inputs: Set<string | undefined>): SchemaOwner['inputSchema'] {
   const schema = tool && asSchema(tool.inputSchema)
@@ -43,7 +74,7 @@ export function acceptStoredCalls(
   tools: Record<string, SchemaOwner | undefined>,
   calls: ToolCall[],
   isStored: (call: ToolCall) => boolean,
-  wrap: (tool: SchemaOwner & { execute(): never }) => SchemaOwner,
+  wrap: (name: string, tool: SchemaOwner & { execute(): never }) => SchemaOwner,
 ): () => void {
   const undos = [...new Set(calls.filter(isStored).map(({ toolName }) => toolName))].map((name) => {
     const own = calls.filter(({ toolName }) => toolName === name)
@@ -61,7 +92,8 @@ export function acceptStoredCalls(
       throw new Error(REMOVED)
     }
     // Not enumerable, so that no model is offered it.
-    Object.defineProperty(tools, name, { value: wrap({ inputSchema, execute }), configurable: true, enumerable: false })
+    const value = wrap(name, { inputSchema, execute })
+    Object.defineProperty(tools, name, { value, configurable: true, enumerable: false })
     return () => delete tools[name]
   })
   return () => undos.forEach((undo) => undo())

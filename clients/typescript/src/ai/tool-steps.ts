@@ -6,7 +6,9 @@ import type { RunningTask } from '../run.js'
 import type { RunningStep } from '../step-body.js'
 import { stepsOf } from '../steps.js'
 import { RunEnded } from '../task-errors.js'
+import type { PromptMessage } from './model-notes.js'
 import { relay } from './relay.js'
+import type { Repair } from './stored-calls.js'
 import { decode, encode, keepsItsTypes } from './tagged-json.js'
 import type { ToolParts } from './tool-parts.js'
 
@@ -16,8 +18,9 @@ const NOT_RUN = 'The answer ended before this tool ran.'
 
 const STEP = Symbol.for('holdfast-client.step')
 
-interface ToolOptions {
+export interface ToolOptions {
   toolCallId: string
+  messages?: PromptMessage[]
   [STEP]?: RunningStep
 }
 
@@ -36,17 +39,20 @@ export interface Tool {
 export interface ToolPlace {
   name: string
   round: string
+  findRepair(): Promise<Repair | undefined>
 }
 
 /** `thrown` is an exception that is not an `Error`. */
-interface Outcome {
+export interface Outcome {
   output?: unknown
-  error?: { name: string; message: string }
+  /** `text` is the result of the error's own `toString`, which version 7 gives to the model and the page. */
+  error?: { name: string; message: string; text?: string }
   thrown?: unknown
   /** The result of `toModelOutput`, if the stored output has other types than the original. */
   forModel?: unknown
   /** What the tool has written to the answer. */
   parts?: UIMessageChunk[]
+  repair?: Repair
 }
 
 /** The step of a tool that `durable()` has wrapped. `options` is the second argument of the tool's `execute`. */
@@ -67,7 +73,12 @@ async function lastOutputOf(result: unknown, emit?: (output: unknown) => void): 
 function outcomeAfter(error: unknown): Outcome {
   const { name, stack } = Object(error) as Partial<Error>
   if (stack === undefined) return { thrown: error ?? null }
-  return { error: { name: String(name), message: messageOf(error) } }
+  const text = error instanceof Error && error.toString !== Error.prototype.toString ? String(error) : undefined
+  return { error: { name: String(name), message: messageOf(error), text } }
+}
+
+function restoredError({ name, message, text }: NonNullable<Outcome['error']>, cause: unknown): Error {
+  return Object.assign(new Error(message, { cause }), { name }, text !== undefined && { toString: () => text })
 }
 
 type Emit = (output: unknown) => void
@@ -76,7 +87,7 @@ type Emit = (output: unknown) => void
 export function toolInStep(
   task: RunningTask,
   tool: Tool,
-  placeOf: (toolCallId: string) => ToolPlace,
+  placeOf: (input: unknown, options: ToolOptions) => ToolPlace,
   toolParts: ToolParts | undefined,
 ): Tool {
   const steps = stepsOf(task)
@@ -93,7 +104,7 @@ export function toolInStep(
 
   async function execute(input: unknown, options: ToolOptions, emit?: Emit): Promise<unknown> {
     const { toolCallId } = options
-    const { name, round } = placeOf(toolCallId)
+    const { name, round, findRepair } = placeOf(input, options)
     let hasExecuted = false
     let cause: unknown
 
@@ -112,12 +123,13 @@ export function toolInStep(
     }
 
     async function work(step: RunningStep): Promise<unknown> {
+      const repair = await findRepair()
       hasExecuted = true
       const takeParts = toolParts?.collect(round)
       const outcome = await run(step)
       if (takeParts) await steps?.nextTurn() // The last parts are still on their way through the streams.
       const parts = takeParts?.()
-      return encode({ ...outcome, parts: parts?.length ? parts : undefined })
+      return encode({ ...outcome, repair, parts: parts?.length ? parts : undefined })
     }
 
     const stored = await task.step(name, work).catch(async (error: unknown) => {
@@ -128,7 +140,7 @@ export function toolInStep(
     const { output, error, thrown, forModel, parts } = decode<Outcome>(stored)
     if (parts && !hasExecuted) toolParts?.restore(toolCallId, round, parts)
     if (forModel !== undefined) converted.push({ toolCallId, output, forModel })
-    if (error) throw Object.assign(new Error(error.message, { cause }), { name: error.name })
+    if (error) throw restoredError(error, cause)
     if (thrown !== undefined) throw thrown
     return output
   }
