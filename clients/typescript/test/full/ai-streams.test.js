@@ -3,15 +3,18 @@ import assert from 'node:assert/strict'
 import { json } from 'node:stream/consumers'
 import { describe, test } from 'node:test'
 
+import { anthropic } from '@ai-sdk/anthropic'
 import * as ai from 'ai'
 import { answerWith, durable } from 'holdfast-client/ai'
 
+import { causeIn, isTruncated, observe } from '../../dist/esm/ai/sdk-hooks.js'
 import { outageOf } from '../../dist/esm/causes.js'
 import { App, callIn, decide, never } from '../lib/ai-app.js'
 import { textOf } from '../lib/ai-chat.js'
-import { modelOf, text } from '../lib/ai-model.js'
+import { calls, modelOf, overloaded, text, toolOf } from '../lib/ai-model.js'
 import { listen } from '../lib/ai-server.js'
 import { Cluster, until } from '../lib/cluster.js'
+import { gate } from '../lib/integrations.js'
 import { testOf } from '../lib/variants.js'
 
 const cluster = await Cluster.start({ size: 1 })
@@ -39,7 +42,7 @@ async function patientApp(t) {
   return app
 }
 
-async function appFor(t, way) {
+async function appFor(t, way, optionsOf) {
   const app = await patientApp(t)
   app.answer = async ({ task, messages, signal }, reply, tools) => {
     const settings = { model: modelOf(reply), tools }
@@ -49,6 +52,7 @@ async function appFor(t, way) {
       stopWhen: ai.stepCountIs(5),
       abortSignal: signal,
       onError() {},
+      ...optionsOf?.(signal),
     })
     return WAYS[way](result)
   }
@@ -90,6 +94,109 @@ for (const way of Object.keys(WAYS)) {
     assert.match(error.message, /ended before its response was complete/)
   })
 }
+
+const TELEMETRY = {
+  "the worker's": undefined,
+  "the application's": { integrations: [{ onStart() {} }] },
+  no: { isEnabled: false, integrations: [] },
+}
+
+for (const [whose, experimental_telemetry] of Object.entries(TELEMETRY)) {
+  test(`with ${whose} telemetry, a tool does not run again after a time limit has ended its stream`, async (t) => {
+    let limit
+    const app = await appFor(t, 'directly', (signal) => {
+      limit = new AbortController()
+      return { experimental_telemetry, abortSignal: AbortSignal.any([signal, limit.signal]) }
+    })
+    const page = await app.open()
+    app.execute = async () => {
+      await until(() => callIn(page.lastMessage))
+      limit.abort(new DOMException('the time is up', 'TimeoutError'))
+    }
+    await page.sendMessage({ text: 'look' })
+    await page.endsWith(hf, ['look', 'look!'])
+    assert.equal(app.executions, 1)
+  })
+
+  test(`with ${whose} telemetry, a tool runs once if the response breaks before it has begun`, async (t) => {
+    const app = await appFor(t, 'directly', () => ({ experimental_telemetry }))
+    const page = await app.open()
+    const breaks = () => until(() => callIn(page.lastMessage)).then(() => Promise.reject(new Error('reset')))
+    app.call = (name) => (app.prompts.length === 1 ? ended(calls(name)).concat(breaks) : calls(name))
+    await page.sendMessage({ text: 'look' })
+    await page.endsWith(hf, ['look', 'look!'])
+    assert.deepEqual([app.executions, callIn(page.lastMessage).output], [1, 'receipt'])
+  })
+}
+
+if (ai.toUIMessageStream) {
+  test("without the method, a usage ends a response, whatever happens to another chat's", async (t) => {
+    const [whole, cut] = [await appFor(t, 'without the method'), await appFor(t, 'without the method')]
+    const finishReason = { unified: 'interrupted' }
+    cut.say = () => ended(text('Do'), { finishReason })
+    const meanwhile = async () => assert.equal((await cut.open(['Hi']).then(() => cut.task(1))).status, 'failed')
+    whole.say = () => ended(text('Done', meanwhile), { finishReason, ...USAGE })
+    await (await whole.open(['Hi'])).endsWith(hf, ['Hi', 'Done'])
+    assert.equal(whole.prompts.length, 1)
+  })
+
+  test('the next attempt knows of a tool that was running beside a step that has failed', async (t) => {
+    const failed = gate()
+    const look = toolOf(() => ++app.executions && failed, { providerOptions: { anthropic: { async: true } } })
+    const app = await appFor(t, 'directly', () => ({ tools: { look, wait: anthropic.tools.wait_20261101() } }))
+    t.after(() => failed.open())
+    app.say = () => (app.prompts.length === 2 ? [overloaded()] : text('Done'))
+    const page = await app.open(['look'])
+    await page.endsWith(hf, ['look', 'Done'])
+    assert.deepEqual([app.executions, callIn(page.lastMessage).state], [1, 'output-error'])
+  })
+}
+
+describe('what the client uses of the SDK, although it is not documented', () => {
+  const changed = (what, file) => `this version of the AI SDK has changed ${what}: adapt src/ai/${file}`
+
+  /** Runs a loop with a tool as an attempt of a worker, and returns its chunks. */
+  function observed(reply, options) {
+    return observe(async (responses) => {
+      const tools = { look: toolOf(() => 1), pay: toolOf(() => 1, { needsApproval: true }) }
+      const result = ai.streamText({ model: modelOf(reply), tools, prompt: 'Hi', onError() {}, ...options })
+      const [stream, chunks] = [result.toUIMessageStream(), []]
+      for await (const chunk of stream) chunks.push(chunk)
+      return { responses, stream, chunkOf: (wanted) => chunks.find(({ type }) => type === wanted) }
+    })
+  }
+
+  test("the method toUIMessageStream() can be patched, and its messageMetadata sees each of a step's parts", async () => {
+    const error = overloaded()
+    const { stream, chunkOf } = await observed(() => [error, ...ended(text('Do'), OTHER)])
+    const message = changed('the method toUIMessageStream()', 'sdk-hooks.ts')
+    assert.deepEqual([causeIn(stream), typeof isTruncated(chunkOf('finish-step'))], [error.error, 'boolean'], message)
+  })
+
+  test("the global integrations get a step's end, and a tool's start with the input of its chunk", async (t) => {
+    const message = changed('AI_SDK_TELEMETRY_INTEGRATIONS', 'sdk-hooks.ts')
+    const { responses } = await observed(() => ended(text('Do'), OTHER))
+    assert.ok(responses.isEarlyEnd('other'), message)
+    const integration = globalThis.AI_SDK_TELEMETRY_INTEGRATIONS.at(-1)
+    const hooks = ['onToolCallStart', 'onToolExecutionStart'].map((name) => t.mock.method(integration, name).mock)
+    const { chunkOf } = await observed(() => calls('look'))
+    const [{ toolCall } = {}] = hooks.flatMap(({ calls }) => calls[0]?.arguments ?? [])
+    assert.equal(toolCall?.input, chunkOf('tool-input-available').input, message)
+  })
+
+  test('_internal.generateId names an approval request', async () => {
+    const { chunkOf } = await observed(() => calls('pay'), { _internal: { generateId: () => 'chosen' } })
+    assert.equal(chunkOf('tool-approval-request').approvalId, 'chosen', changed('_internal.generateId', 'durable.ts'))
+  })
+
+  if (ai.toUIMessageStream) {
+    test('a tool that calls tools has the member experimental_toolCaller', () => {
+      const definition = { type: 'local', bind() {} }
+      const { experimental_toolCaller } = ai.experimental_toolCaller(toolOf(), definition)
+      assert.equal(experimental_toolCaller, definition, changed('experimental_toolCaller', 'loop.ts'))
+    })
+  }
+})
 
 describe('toUIMessageStream() in the process of a worker', () => {
   async function resultOf(t, parts) {
