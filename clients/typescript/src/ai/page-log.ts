@@ -8,6 +8,8 @@ import type { Position } from './plan.js'
 
 const copyOf = <T>(value: T): T => JSON.parse(JSON.stringify(value)) as T
 
+const textsOf = ({ parts }: UIMessage): string[] => parts.flatMap((part) => (part.type === 'text' ? part.text : []))
+
 /** An assistant's message, reduced to the outputs and approvals that the stored one lacks. */
 function resultsIn(message: UIMessage, stored: UIMessage | undefined): UIMessage {
   const parts = stored
@@ -35,6 +37,8 @@ export class PageLog {
   /** The task whose answer the page has received since then. */
   following: string | undefined
   #isLoaded = false
+  /** How many of the entries remain after the edits and other removals that the page has asked for since then. */
+  #remaining = Infinity
   /** The ids of new messages whose request got no response. */
   readonly #unconfirmed = new Set<string>()
   readonly #refused = new Set<string>()
@@ -69,12 +73,37 @@ export class PageLog {
     this.entries = entries
     this.following = undefined
     this.#isLoaded = true
+    this.#remaining = Infinity
     this.#unconfirmed.clear()
     for (const { id } of unsent) this.#unconfirmed.add(id)
     this.#refused.clear()
     // A chat's stream can continue only its last message.
     const continued = willStream && messages.at(-1)?.role === 'assistant' ? messages.splice(-1) : []
     return [...messages, ...unsent, ...continued]
+  }
+
+  /** The page asks the route to remove all messages. */
+  noteClearing(): void {
+    this.#remaining = 0
+  }
+
+  /**
+   * Whether the application has removed or reworded a stored message that the model would get before the last of `all`.
+   * An answer's parts are not compared, because the page can be ahead of the log.
+   */
+  isChangedIn(all: UIMessage[]): boolean {
+    const shown = new Map(all.map((message) => [message.id, message]))
+    // Pages remove the last stored message after an error.
+    return this.entries.slice(0, this.#countBefore(all.at(-1), this.entries.length - 1)).some(({ message }) => {
+      const copy = shown.get(message.id)
+      return copy === undefined || (message.role === 'user' && !isSame(textsOf(copy), textsOf(message)))
+    })
+  }
+
+  /** How many remaining entries precede this message, or at most `otherwise` if it is not stored. */
+  #countBefore(last: UIMessage | undefined, otherwise: number): number {
+    const index = this.entries.findIndex(({ message }) => message.id === last?.id)
+    return Math.min(index < 0 ? otherwise : index, this.#remaining)
   }
 
   /** From now on, these messages are shown only if the log has them. */
@@ -86,6 +115,7 @@ export class PageLog {
   requestFor(all: UIMessage[], isNew: boolean): { messages: UIMessage[]; position: Position } {
     const last = all.at(-1)
     if (last === undefined) return { messages: [], position: this.position }
+    this.#remaining = this.#countBefore(last, Infinity)
     const stored = new Map(this.entries.map((entry) => [entry.message.id, entry]))
     const firstUnsent = all.findLastIndex(({ id, role }) => stored.has(id) || role !== 'user') + 1
     const others = all.slice(0, -1)
