@@ -146,9 +146,10 @@ if (ai.toUIMessageStream) {
     const app = await appFor(t, 'directly', () => ({ tools: { look, wait: anthropic.tools.wait_20261101() } }))
     t.after(() => failed.open())
     app.say = () => (app.prompts.length === 2 ? [overloaded()] : text('Done'))
-    const page = await app.open(['look'])
-    await page.endsWith(hf, ['look', 'Done'])
-    assert.deepEqual([app.executions, callIn(page.lastMessage).state], [1, 'output-error'])
+    await app.open(['look'])
+    await app.task(1)
+    const { lastMessage } = await app.open()
+    assert.deepEqual([textOf(lastMessage), app.executions, callIn(lastMessage).state], ['Done', 1, 'output-error'])
   })
 }
 
