@@ -24,6 +24,54 @@ async function assertTexts(page, texts) {
   assert.deepEqual((await page.log(hf)).map(textOf), texts)
 }
 
+for (const [name, change] of Object.entries({
+  removed: () => [],
+  'removed one of the': (messages) => messages.toSpliced(2, 1),
+  reworded: (messages) => messages.with(0, { ...messages[0], parts: messageOf('a').parts }),
+})) {
+  test(`a page that has ${name} stored messages sends nothing, and shows the log again`, async (t) => {
+    const app = new App(t, hf)
+    const page = await app.open(['A', 'B'])
+    await page.resumeStream()
+    page.messages = change(page.messages)
+    await page.sendMessage({ text: 'C' })
+    assert.match(page.error.message, /setMessages.*transport\.clear\(\)/)
+    assert.deepEqual([page.messages.map(textOf), app.prompts.length], [['A', 'A!', 'B', 'B!', 'C'], 2])
+    await page.sendMessage({ text: 'D' })
+    await page.endsWith(hf, ['A', 'A!', 'B', 'B!', 'D', 'D!'])
+    page.messages = page.messages.slice(1)
+    await page.regenerate()
+    assert.deepEqual([page.error.argument, page.messages.length, app.prompts.length], ['messages', 6, 3])
+  })
+}
+
+test('a page may remove its last message, and all messages while it clears the chat', async (t) => {
+  const page = await new App(t, hf).open(['A'])
+  await page.resumeStream()
+  page.messages = page.messages.slice(0, -1)
+  await page.sendMessage({ text: 'B' })
+  await page.endsWith(hf, ['A', 'A!', 'B', 'B!'])
+  page.messages = []
+  await Promise.all([page.transport.clear(), page.sendMessage({ text: 'C' })])
+  await page.endsWith(hf, ['C', 'C!'])
+})
+
+test('a message may follow an edit whose response has not arrived', async (t) => {
+  const app = new App(t, hf)
+  const page = await app.open(['A', 'B'])
+  await page.resumeStream()
+  const [posted, released, fetch] = [gate(), gate(), app.fetch.bind(app)]
+  app.fetch = (url, init) => (posted.open(), released.then(() => fetch(url, init)))
+  const editing = page.sendMessage({ text: 'a', messageId: page.messages[0].id })
+  await posted
+  const sending = page.sendMessage({ text: 'C' })
+  await editing
+  released.open()
+  await sending
+  await until(() => page.error ?? textOf(page.lastMessage) === 'C!')
+  assert.deepEqual([page.error, textOf((await page.log(hf))[0])], [undefined, 'a'])
+})
+
 for (const [version, { HoldfastChatTransport: Transport }] of Object.entries({ current, released })) {
   for (const [name, change] of Object.entries({
     regenerate: (page) => page.regenerate(),

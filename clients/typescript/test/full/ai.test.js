@@ -374,18 +374,13 @@ test('the code of docs/ai.md and docs/ai-durable.md runs', async (t) => {
   for (const code of pages.flatMap(codeOf)) writeFileSync(inApp(code.match(/\w+\.js/)[0]), code)
   writeFileSync(inApp('package.json'), '{ "type": "module" }')
   writeFileSync(inApp('login.js'), "export const userOf = () => 'ann'")
-  const parts = [
-    { type: 'text-start', id: 't' },
-    { type: 'text-delta', id: 't', delta: 'Hello' },
-    { type: 'text-end', id: 't' },
-    { type: 'finish', finishReason: { unified: 'stop' }, usage: { inputTokens: {}, outputTokens: {} } },
-  ]
+  // The model calls a tool for each question, and then says whether any prompt has had what toModelOutput hides.
   writeFileSync(
     inApp('model.js'),
-    `import { simulateReadableStream } from 'ai'
-    const doStream = async () => ({ stream: simulateReadableStream({ chunks: ${JSON.stringify(parts)} }) })
-    export const model = { specificationVersion: 'v3', provider: 'fake', modelId: 'fake', supportedUrls: {}, doStream }
-    export const tools = {}`,
+    `import { calls, modelOf, text, toolOf } from '${new URL('../lib/ai-model.js', import.meta.url)}'
+    const answer = (prompt) => text(JSON.stringify(prompt).includes('DE89') ? 'Leaked' : 'Hello')
+    export const model = modelOf(({ results, prompt }) => (results.length > 0 ? answer(prompt) : calls('look')))
+    export const tools = { look: toolOf(() => 'DE89', { toModelOutput: () => ({ type: 'text', value: 'hidden' }) }) }`,
   )
   const { endpoints, ca, token } = cluster
   writeFileSync(inApp('ca.pem'), ca)
@@ -414,14 +409,14 @@ test('the code of docs/ai.md and docs/ai-durable.md runs', async (t) => {
 
   const { api } = await serve((request) => route[request.method](request))
   const [first, second] = [openChat('c', api), openChat('c', api)]
-  await first.sendMessage({ text: 'Hi' })
+  for (const text of ['Hi', 'More']) await first.sendMessage({ text })
   main.kill('SIGTERM')
   assert.deepEqual(await exit, [0, null])
   const agent = await load('agent.js')
   t.after(() => agent.worker.close())
   await first.sendMessage({ text: 'Again' })
   await second.resumeStream()
-  assert.deepEqual(second.messages.map(textOf), ['Hi', 'Hello', 'Again', 'Hello'])
+  assert.deepEqual(second.messages.map(textOf), ['Hi', 'Hello', 'More', 'Hello', 'Again', 'Hello'])
   assert.deepEqual(plain(first.messages), plain(second.messages))
 })
 
