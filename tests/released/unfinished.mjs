@@ -8,13 +8,7 @@ import { Fail, Holdfast } from 'holdfast-client'
 import { durable } from 'holdfast-client/ai'
 
 const [phase, agent_id, release] = process.argv.slice(2)
-const warnings = []
-const hf = new Holdfast({
-  onError(error) {
-    console.error(error)
-    warnings.push(error.name)
-  },
-})
+const hf = new Holdfast({ onError: console.error })
 const stuck = new Set()
 
 function executed(task, name, value) {
@@ -109,7 +103,6 @@ if (phase === 'begin') {
     const task = await hf.tasks.wait(`${agent_id}-${kind}`)
     assert.deepEqual([task.error, task.result], [null, result])
   }
-  assert.ok(!warnings.includes('PromptChanged'), 'the recorded fingerprint of a prompt is not recognized')
 }
 await Promise.all([worker.close(), childWorker.close()])
 process.exit(0) // The first phase's handlers never return.

@@ -30,8 +30,8 @@ export interface HoldfastOptions {
   /** Replaces the platform's HTTP client, for example with that of `expo/fetch`. */
   fetch?: Fetch
   /**
-   * Gets each failed attempt that is retried, and each error in the background. Without it, only `HandlerStuck`,
-   * `StepOrderChanged` and `PromptChanged` are printed.
+   * Gets each failed attempt that is retried, and each error in the background. Without it, only `HandlerStuck`
+   * and `StepOrderChanged` are printed.
    */
   onError?: (error: Error) => void
   /** Runs around all attempts of each request, except for streams. */

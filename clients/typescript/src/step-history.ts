@@ -68,6 +68,13 @@ export class StepHistory {
     return this.#counts.size > 0
   }
 
+  /** The name of the first wait that was stored after the step, and that this run has not taken. */
+  waitAfter(step: string): string | undefined {
+    const position = this.#positions.get(step) ?? Infinity
+    for (const { name, seq } of this.#records.wait.values()) if (seq > position) return name
+    return undefined
+  }
+
   /** Undefined if the step has to execute. */
   positionOf(step: string): number | undefined {
     return this.#positions.get(step)

@@ -62,22 +62,29 @@ const groups = {
     assert.equal(notesFor([{ role: 'system', content: 'rules' }, ...users]).$question, fingerprint)
   },
 
-  async questions(t, { stored, asked, replay, ...unknown }) {
+  async questions(t, { stored, asked, options, recorded, replay, ...unknown }) {
     assertKnown(unknown)
-    const warnings = []
-    const model = generatorOf(() => [{ type: 'text', text: 'answer' }])
-    let runs = 0
+    let hasStored = false
+    const executed = []
+    const note = (name) => hasStored && executed.push(name)
+    const model = generatorOf(() => (note('model'), [{ type: 'text', text: 'answer' }]))
+    const oldRecord = async () => ({ ...(await model.doGenerate({})), ...recorded })
     const handler = async (task) => {
-      const options = durable(task, { model })
-      for (const prompt of ++runs === 1 ? stored : asked) {
-        if (prompt === null) await task.step('model/1', () => model.doGenerate({}))
-        else await generateText({ ...options, prompt })
+      const settings = durable(task, { model, ...options })
+      for (const call of hasStored ? asked : stored) {
+        if (call.wait) await task.sleep(call.wait, 1)
+        else if (call.step) await task.step(call.step, () => note(call.step))
+        else if (recorded && !hasStored) await task.step('model/1', oldRecord)
+        else await generateText({ ...settings, prompt: call })
       }
-      if (runs === 1) throw new Release()
+      if (hasStored) return
+      hasStored = true
+      throw new Release()
     }
-    const { error } = await finish(t, cluster.client({ onError: ({ name }) => warnings.push(name) }), handler)
-    const expected = { silent: [undefined, 0], warns: [undefined, 1], fails: ['StepMisuse', 1] }[replay]
-    assert.deepEqual([error?.type, warnings.filter((name) => name === 'PromptChanged').length], expected)
+    const { error } = await finish(t, hf, handler)
+    if (replay === 'succeeds') return assert.deepEqual([error, executed.includes('model')], [null, false])
+    assert.deepEqual([error?.type, executed], ['StepMisuse', []])
+    return assert.match(error.message, /was stored for another prompt.*compare_prompt.*Do not add a name/)
   },
 
   async misuse(t, { calls, together, named, ...unknown }) {

@@ -16,6 +16,7 @@ from pydantic_ai.durable_exec import BaseDurabilityCapability, _toolset
 from pydantic_ai.models.fallback import FallbackModel
 from pydantic_ai.toolsets import DynamicToolset
 
+from holdfast_client import Release
 from holdfast_client.pydantic_ai import HoldfastDurability, current_step, durable
 from holdfast_client.pydantic_ai._durability import REFUSALS
 from holdfast_client.pydantic_ai._journal import fingerprint_of
@@ -247,23 +248,38 @@ def records_of_release_5(hf):
 
 
 @with_vectors("questions")
-def test_questions(hf, stored, asked, replay, caplog):
-    agent = agent_of(lambda *_: "answer")
+def test_questions(hf, stored, asked, options, recorded, replay):
+    executed, has_stored = [], False
+    agent = agent_of(lambda *_: executed.append("model") or "answer")
 
-    def asking(prompts):
-        async def handle(task):
-            with durable(task):
-                for prompt in prompts:
-                    await agent.run(prompt or "unknown")
+    async def perform(task, calls):
+        with durable(task, **options):
+            for each in calls:
+                if isinstance(each, str):
+                    await agent.run(each)
+                elif "wait" in each:
+                    await task.sleep(each["wait"], 1)
+                else:
+                    await task.step(each["step"], lambda _: executed.append("step"))
 
-        return handle
+    async def handle(task):
+        nonlocal has_stored
+        await perform(task, asked if has_stored else stored)
+        if not has_stored:
+            has_stored = True
+            executed.clear()
+            if recorded is None:
+                raise Release
 
-    run(hf, asking(stored))
-    records = {each.name: each.value for each in hf.tasks.steps("t", values=True)}
-    task = run_on(hf, records_of_release_5(hf) if None in stored else records, asking(asked))
-    warnings = sum("stored for another prompt" in message for message in caplog.messages)
-    expected = {"silent": (None, 0), "warns": (None, 1), "fails": ("StepMisuse", 1)}[replay]
-    assert (task.error and task.error.type, warnings) == expected
+    task = run(hf, handle)
+    if recorded is not None:
+        old = {name: value | recorded for name, value in records_of_release_5(hf).items()}
+        task = run_on(hf, old, handle)
+    if replay == "succeeds":
+        assert (task.error, "model" in executed) == (None, False)
+    else:
+        assert (task.error and task.error.type, executed) == ("StepMisuse", [])
+        assert re.search("another prompt.*compare_prompt.*Do not add a name", task.error.message)
 
 
 def test_an_agent_that_release_5_has_begun_records_no_late_tool_and_no_output(hf):

@@ -18,6 +18,8 @@ export interface DurableOptions<Tools extends ToolSet> {
   tools?: Tools
   /** A prefix for the names of the steps. Each further loop of a task needs its own. */
   name?: string
+  /** With false, a replay gets each stored answer, whatever its prompt is now. */
+  compare_prompt?: boolean
 }
 
 /** Settings for `streamText` or `generateText`. */
@@ -36,6 +38,7 @@ const checkOptions = is.object(
     ),
     tools: is.mapOf(() => true, 'an object of tools'),
     name: is.label,
+    compare_prompt: is.boolean,
   },
   ['model'],
 )
@@ -54,7 +57,7 @@ export function durable<Tools extends ToolSet = ToolSet>(
   const writer = (task as AnsweringTask)[ANSWER_WRITER]
   if (writer) writer.isDurable = true
 
-  const loop = new Loop(task, options.tools ?? {}, options.name, writer)
+  const loop = new Loop(task, options, writer)
   const call = { task, loop, model: model as unknown as Model }
   const calls: Model = {
     doGenerate: (given) => generateInStep({ ...call, options: given }),

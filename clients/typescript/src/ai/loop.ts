@@ -8,6 +8,7 @@ import { labelOf, misuse } from '../step-rules.js'
 import { stepsOf, type Steps } from '../steps.js'
 import { RunEnded } from '../task-errors.js'
 import { notesOf, type PromptMessage } from './model-notes.js'
+import { PromptCheck, type Asked } from './prompts.js'
 import { acceptStoredCalls, repairOf, type SchemaOwner, type ToolCall } from './stored-calls.js'
 import type { ToolParts } from './tool-parts.js'
 import { toolInStep, type Outcome, type Tool, type ToolOptions, type ToolPlace } from './tool-steps.js'
@@ -16,6 +17,12 @@ import { toolInStep, type Outcome, type Tool, type ToolOptions, type ToolPlace }
 export interface Answer {
   readonly stepPrefix: string
   readonly toolParts: ToolParts
+}
+
+export interface LoopOptions {
+  tools?: object
+  name?: string
+  compare_prompt?: boolean
 }
 
 interface GivenTool extends Partial<Tool>, SchemaOwner {
@@ -57,8 +64,7 @@ export class Loop {
   #number = 0
   /** Some providers give all calls of one response the same id, so these count the uses of each step's name. */
   readonly #uses = new Map<string, number>()
-  /** By fingerprint: the steps whose answers went to another question. */
-  readonly #displaced = new Map<string, string>()
+  readonly #prompts: PromptCheck | undefined
   #history: StepHistory | undefined
   /** The prefix of the tool records that must be used before the loop continues. */
   #due: string | undefined
@@ -66,7 +72,7 @@ export class Loop {
   #approvalId: string | undefined
   #stream: { signal: AbortSignal | undefined; recorded: Promise<unknown> } | undefined
 
-  constructor(task: RunningTask, tools: object, name: string | undefined, answer: Answer | undefined) {
+  constructor(task: RunningTask, { tools = {}, name, compare_prompt = true }: LoopOptions, answer?: Answer) {
     this.#task = task
     this.#steps = stepsOf(task)
     this.#answer = answer
@@ -78,7 +84,12 @@ export class Loop {
     this.#shared = shared.get(this.#steps ?? task) ?? { toolNames: new Set(), calls: new Map() }
     shared.set(this.#steps ?? task, this.#shared)
     for (const [name] of given) this.#shared.toolNames.add(name)
+    const isIdentified = name !== undefined || answer !== undefined
+    const prompts = this.#steps && compare_prompt ? new PromptCheck(this.#steps, isIdentified) : undefined
+    this.#prompts = prompts
     this.#steps?.addGuard(() => this.#unusedRecord())
+    // After a wait, the loop may still go on.
+    this.#steps?.addGuard((next) => (next === 'wait' ? undefined : prompts?.checkUnused(this.#asked(this.#number + 1))))
   }
 
   /** Whether the calls of this tool are steps. */
@@ -107,9 +118,9 @@ export class Loop {
     this.#restoreTools = this.#due = undefined
     this.#uses.clear()
     this.#prefix = (isStream ? (this.#answer?.stepPrefix ?? '') : '') + this.#name
-    const name = this.#modelStep(++this.#number)
-    this.#endIf(this.#checkQuestion(name, question))
-    return name
+    const asked = this.#asked(++this.#number)
+    this.#endIf(this.#history && this.#prompts?.check(this.#history, asked, question))
+    return asked.step
   }
 
   #modelStep(number: number): string {
@@ -123,20 +134,9 @@ export class Loop {
     throw new RunEnded()
   }
 
-  /** Prompts contain the time, and deployments reword them. Only a question whose answer is gone proves a mix-up. */
-  #checkQuestion(step: string, asked: string): Error | undefined {
-    const stored = notesOf(this.#history?.peek(step)).$question
-    if (stored === asked || (stored === undefined && this.#history?.positionOf(step) !== undefined)) return undefined
-    const displaced = this.#displaced.get(asked)
-    const remedy = 'give each prompt its own durable() with a name, deploy the earlier code, and retry the task'
-    if (displaced) return misuse(`${labelOf('step', displaced)} was given to another prompt: ${remedy}`)
-    if (stored === undefined) return undefined
-    if (this.#displaced.size === 0) {
-      const problem = `${labelOf('step', step)} of task ${this.#task.id} was stored for another prompt, and is replayed`
-      this.#steps?.warn(Object.assign(new Error(problem), { name: 'PromptChanged' }))
-    }
-    this.#displaced.set(stored, step)
-    return undefined
+  #asked(number: number): Asked {
+    const step = this.#modelStep(number)
+    return { step, stored: notesOf(this.#history?.peek(step)).$question }
   }
 
   /** The next model call was shown an error for this call, which no step has produced. */

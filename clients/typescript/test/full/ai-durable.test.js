@@ -138,7 +138,7 @@ test("a replay has the same outputs and errors, and only a successful tool's eff
   assert.deepEqual(runs, Array(2).fill({ look: output, fail: 'RangeError: no', count: 2 }))
   assert.deepEqual([result, preliminary[0], (await hf.items.get(id)).value], ['Done', 1, 2])
   const [{ value }] = await hf.tasks.steps(id, { kind: 'step', name: 'model/2', values: true }).toArray()
-  const notes = { $question: '6cc8519b91584e8b', $errors: ['fail/é'] }
+  const notes = { $question: '6cc8519b91584e8bd4', $errors: ['fail/é'] }
   assert.deepEqual(value, [...text('Done').slice(0, -1), { ...text().at(-1), ...notes }])
   assert.throws(() => stepOf({ toolCallId: 'look' }), { argument: 'options' })
 })
@@ -336,6 +336,44 @@ for (const [name, sdkCall] of Object.entries(SDK_CALLS)) {
     assert.equal((await recordsOf(hf, id)).at(-1), 'model/1#7 done')
   })
 }
+
+test('a task whose prompt has changed continues after a retry with compare_prompt: false', async (t) => {
+  let [payments, compare_prompt] = [0]
+  const model = modelOf(callThenText('pay'))
+  const { id, error } = await finish(t, hf, (task) => {
+    const settings = durable(task, { model, tools: { pay: toolOf(() => ++payments) }, compare_prompt })
+    return streamText({ ...settings, ...LOOP, prompt: payments ? 'Please pay.' : 'Pay.' }).text
+  })
+  assert.match(error.message, /step "model\/1" was stored for another prompt/)
+  compare_prompt = false
+  await hf.tasks.retry(id)
+  assert.deepEqual([(await hf.tasks.wait(id)).result, payments], ['Done', 1])
+})
+
+test("a chat's answer replays although the worker adds other data to the question", async (t) => {
+  const app = new DurableApp(t, hf)
+  const answer = app.answer.bind(app)
+  app.answer = (context, ...others) => {
+    context.messages[0].parts.unshift({ type: 'text', text: `Found: ${hf.newId()}` })
+    return answer(context, ...others)
+  }
+  app.say = () => (app.prompts.length < 3 ? [overloaded()] : text('Done'))
+  await (await app.open(['look'])).endsWith(hf, ['look', 'Done'])
+  assert.equal(app.executions, 1)
+})
+
+test('a stream that the application aborts fails the attempt, although the handler goes on', async (t) => {
+  const { attempts } = await finish(t, hf, async (task) => {
+    const stopper = new AbortController()
+    const model = modelOf(() => text('Half', () => stopper.abort(), never))
+    await streamText({ ...durable(task, { model }), prompt: 'Go', abortSignal: stopper.signal }).consumeStream()
+    return task.step('send', assert.fail)
+  })
+  assert.deepEqual(
+    attempts.map(({ error }) => error.type),
+    Array(3).fill('AbortError'),
+  )
+})
 
 test('a stored call that the SDK skips fails the task, and names its record', async (t) => {
   const reply = callThenText('mail')

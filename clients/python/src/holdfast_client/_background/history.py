@@ -19,6 +19,8 @@ class History:
         self.signals: dict[str, Signal | None] = {}
         """The signals of ended waits, by name. None means that the wait timed out."""
         self.wait_ends: dict[str, datetime | None] = {}
+        self.waits: dict[str, int] = {}
+        """Maps the name of each stored wait to its seq, in that order."""
         self.positions: dict[str, int] = {}
         """Maps a step's name to its record's seq. Outcomes are replayed in order of seq."""
         self.failures: Counter[str] = Counter()
@@ -32,6 +34,7 @@ class History:
     def add(self, record: StepRecord) -> None:
         name, error = record.name, record.error
         if record.kind == "wait":
+            self.waits[name] = record.seq
             if record.status != "waiting":
                 self.wait_ends[name] = record.ended_at
                 self.signals[name] = Signal(record.value) if record.status == "done" else None

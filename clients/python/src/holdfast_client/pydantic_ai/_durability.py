@@ -46,13 +46,14 @@ class _Scope:
     task: AsyncTask
     name: str | None
     draft: DraftWriter | None
+    compares_prompt: bool
     on_event: Listener | None = None
     """If set, it gets the events of `write_draft` in place of the draft."""
 
     def journal(self, agent: str) -> Journal:
         name = agent if self.name is None else f"{self.name}/{agent}"
         journals = _journals.setdefault(self.task._run, {})
-        return journals.get(name) or journals.setdefault(name, Journal(name, self.task.id))
+        return journals.get(name) or journals.setdefault(name, Journal(name))
 
     def write(self, text: str | None) -> None:
         if text and self.on_event is None and (self.draft or self.task.session_id):
@@ -67,12 +68,20 @@ _steps_of_tool: ContextVar[list[str]] = ContextVar("holdfast_steps_of_tool")
 
 @contextmanager
 def durable(
-    task: AsyncTask, *, name: str | None = None, draft: DraftWriter | None = None
+    task: AsyncTask,
+    *,
+    name: str | None = None,
+    draft: DraftWriter | None = None,
+    compare_prompt: bool = True,
 ) -> Iterator[None]:
-    """Within this block, agents with `HoldfastDurability` run model and tool calls as steps."""
+    """Within this block, agents with `HoldfastDurability` run model and tool calls as steps.
+
+    With `compare_prompt=False`, a replay gets each stored answer, whatever its prompt is now.
+    """
+    check.boolean(compare_prompt, "compare_prompt")
     if not isinstance(task, AsyncTask):
         raise InvalidArgument("task", "must be the AsyncTask of an `async def` handler")
-    token = _scope.set(_Scope(task, name, draft))
+    token = _scope.set(_Scope(task, name, draft, compare_prompt))
     try:
         yield
     except Exception as error:
@@ -150,7 +159,9 @@ class _Backend(engine.JournalCallableOperationBackend[Policy]):
         notes = {}
         if kind == "model":
             notes[QUESTION] = fingerprint_of(cast(list[ai.ModelMessage], cache_key[1]))
-            journal.check_question(steps, name, notes[QUESTION])
+            if scope.compares_prompt:
+                is_identified = scope.name is not None or scope.on_event is not None
+                journal.check_question(steps, name, notes[QUESTION], is_identified)
             journal.has_called_model = not is_replayed
         if isinstance(operation_id, engine.ModelRequestId):
             settings = cast(ai.ModelSettings | None, cache_key[2])

@@ -12,14 +12,34 @@ from pydantic_ai import ModelMessage, TextContent, UserPromptPart
 
 from .._background.history import History
 from .._background.steps import Steps
-from .._errors import logger
 
 QUESTION = "$question"
 """The key in a model call's record that holds the fingerprint of its prompt."""
+# Releases up to 0.9.0 stored 16 digits, of the text with its dates and times.
+DIGITS = 18
+
+_MONTH = (
+    "(Jan(uary)?|Feb(ruary)?|Mar(ch)?|Apr(il)?|May|June?|July?|Aug(ust)?|Sep(t|tember)?|Oct(ober)?"
+    "|(Nov|Dec)(ember)?)"
+)
+_NUMERIC = (
+    r"\d{4}[-/]\d\d?[-/]\d\d?|\d\d?[./]\d\d?[./]\d{4}"
+    r"|\d\d?:\d\d(:\d\d(\.\d+)?)?([ \u202f]?[AP]M)?"
+)
+_WORDED = rf"(\d\d? )?{_MONTH} \d{{4}}|{_MONTH}  ?\d\d?(,? \d{{4}})?"
+_WEEKDAY = "Mon|Tue|Wed|Thu|Fri|Sat|Sun|(Mon|Tues|Wednes|Thurs|Fri|Satur|Sun)day"
+# Dates and times of day, which a prompt may take from the clock.
+TIMES = re.compile(rf"(?<!\d)({_NUMERIC})(?!\d)|\b({_WORDED}|{_WEEKDAY})\b", re.ASCII)
+
+OTHER_PROMPT = (
+    "was stored for another prompt: read its data in a step. If it was only reworded, pass "
+    "compare_prompt=False to durable(), and retry the task. Do not add a name: that renames the "
+    "steps, so unfinished tasks would repeat their calls"
+)
 
 
 def fingerprint_of(messages: Sequence[ModelMessage]) -> str:
-    """Hashes the text of the last user message."""
+    """Hashes the text of the last user message, without its dates and times."""
     parts = (part for message in reversed(messages) for part in reversed(message.parts))
     content = next((part.content for part in parts if isinstance(part, UserPromptPart)), "")
     texts = [
@@ -27,7 +47,8 @@ def fingerprint_of(messages: Sequence[ModelMessage]) -> str:
         for each in ([content] if isinstance(content, str) else content)
         if isinstance(each, str | TextContent)
     ]
-    return hashlib.sha256("\n".join(texts).encode(errors="replace")).hexdigest()[:16]
+    text = TIMES.sub("", "\n".join(texts))
+    return hashlib.sha256(text.encode(errors="replace")).hexdigest()[:DIGITS]
 
 
 def _short(text: str, most: int) -> str:
@@ -38,9 +59,8 @@ def _short(text: str, most: int) -> str:
 
 
 class Journal:
-    def __init__(self, name: str, task_id: str) -> None:
+    def __init__(self, name: str) -> None:
         self._prefix = _short(name, 48)
-        self._task_id = task_id
         self.has_called_model = False
         """Whether the latest model call was executed, and not replayed."""
         # True if the stored steps are from release 0.5.0. It did not record all calls, so a call
@@ -53,9 +73,8 @@ class Journal:
         self._history = History()
         # The names of stored steps, by kind ("model" or "tool") and model call number.
         self._stored: dict[tuple[str, int], set[str]] | None = None
-        # Maps a prompt's fingerprint to the step that stored the answer to that prompt. Has only
-        # the steps whose answer was replayed for a different prompt.
-        self._displaced: dict[str, str] = {}
+        # Pairs of a stored and a current fingerprint that stand for the same prompt.
+        self._accepted: set[tuple[str, str]] = set()
 
     @asynccontextmanager
     async def running(self, steps: Steps) -> AsyncIterator[None]:
@@ -109,26 +128,18 @@ class Journal:
         self._used.add(name)
         return name
 
-    def check_question(self, steps: Steps, name: str, asked: str) -> None:
-        """Warns if the prompt differs from the stored one, as it may with a timestamp or new code.
+    def check_question(self, steps: Steps, name: str, asked: str, is_identified: bool) -> None:
+        """Fails the task if the step's stored answer belongs to another prompt.
 
-        Fails the task only if the answer that was stored for this prompt has already been replayed
-        for a different prompt.
+        With `is_identified`, a name or a chat's question identifies the first answer. The name of
+        a wait also vouches for the answers before it, so a deployment fails no waiting task.
         """
-        stored = (self.peek(name) or {}).get(QUESTION)
-        if stored == asked or (stored is None and self.has(name)):
+        stored = (self.peek(name) or {}).get(QUESTION, "")
+        if len(stored) != DIGITS or stored == asked or (stored, asked) in self._accepted:
             return
-        if displaced := self._displaced.get(asked):
-            remedy = (
-                "give each prompt its own durable(task, name=...), deploy the earlier code, and "
-                "retry the task"
-            )
-            steps.misuse(f"step {displaced!r}", f"was given to another prompt: {remedy}")
-        if stored is not None:
-            if not self._displaced:
-                problem = "step %r of task %r was stored for another prompt, and is replayed"
-                logger.warning(problem, name, self._task_id)
-            self._displaced[stored] = name
+        if not (is_identified and self._turn == 1):
+            steps.expect_wait_after(name, OTHER_PROMPT)
+        self._accepted.add((stored, asked))
 
     def check_tools(self, steps: Steps, kind: str, name: str) -> None:
         """Fails the task if a replay's tool calls differ from those of the earlier run.
