@@ -16,6 +16,7 @@ const FILES = [
   'ai-model',
   'ai-outages',
   'ai-pages',
+  'ai-parity',
   'ai-progress',
   'ai-streams',
 ]
@@ -48,6 +49,5 @@ for (const end of ['oldest', 'previous']) {
 
 for (const [file, core] of Object.entries(CORE)) {
   test(`${file} with ai ${versionOf('previous')} and the route for Python`, () =>
-    runWithPythonRoute(file, { ...core, hooks: [hooks], env: { AI_SDK: 'previous' } }),
-  )
+    runWithPythonRoute(file, { ...core, hooks: [hooks], env: { AI_SDK: 'previous' } }))
 }
