@@ -34,8 +34,7 @@ interface GivenTool extends Partial<Tool>, SchemaOwner {
 /** What the loops of a run share. A model from `prepareStep` calls the tools of another loop, and sees their results. */
 interface Shared {
   toolNames: Set<string>
-  /** By id: the calls in the latest response that has used it. */
-  calls: Map<string, ToolCall[]>
+  callIds: Set<string>
 }
 
 const REJECTED = 'This call was rejected, and has not run.'
@@ -62,6 +61,8 @@ export class Loop {
   #prefix: string
   /** Of the last model call. It is 0 for the calls that were approved before the loop. */
   #number = 0
+  /** In the response to that call. */
+  #calls: ToolCall[] = []
   /** Some providers give all calls of one response the same id, so these count the uses of each step's name. */
   readonly #uses = new Map<string, number>()
   readonly #prompts: PromptCheck | undefined
@@ -81,7 +82,7 @@ export class Loop {
     this.#due = answer?.stepPrefix ? undefined : `${this.#name}tool/0/`
     const given = Object.entries(tools as Record<string, GivenTool | undefined>)
     this.tools = Object.fromEntries(given.map(([name, tool]) => [name, tool && this.#wrap(name, tool)]))
-    this.#shared = shared.get(this.#steps ?? task) ?? { toolNames: new Set(), calls: new Map() }
+    this.#shared = shared.get(this.#steps ?? task) ?? { toolNames: new Set(), callIds: new Set() }
     shared.set(this.#steps ?? task, this.#shared)
     for (const [name] of given) this.#shared.toolNames.add(name)
     const isIdentified = name !== undefined || answer !== undefined
@@ -150,10 +151,11 @@ export class Loop {
     const due = (this.#due = `${this.#prefix}tool/${this.#number}/`)
     const isStored = ({ toolCallId }: ToolCall): boolean => this.#history?.has(due + segmentOf(toolCallId)) ?? false
     for (const call of calls) {
+      // The SDK sees a stored call as it was repaired.
       Object.assign(call, (this.#history?.peek(due + segmentOf(call.toolCallId)) as Outcome | undefined)?.repair)
-      this.#shared.calls.set(call.toolCallId, [])
+      this.#shared.callIds.add(call.toolCallId)
     }
-    for (const call of calls) this.#shared.calls.get(call.toolCallId)?.push(call)
+    this.#calls = calls
     // A stored call is replayed even if its tool is gone.
     for (const { toolName } of calls.filter(isStored)) this.#shared.toolNames.add(toolName)
     this.#restoreTools = acceptStoredCalls(this.tools, calls, isStored, (name, tool) => this.#wrap(name, tool))
@@ -185,10 +187,11 @@ export class Loop {
   #placeOf(toolName: string, tool: GivenTool, input: unknown, { toolCallId, messages = [] }: ToolOptions): ToolPlace {
     const name = `${this.#prefix}tool/${this.#suffixOf('tool', toolCallId)}`
     if (this.#wasRejected(toolCallId, name)) throw new Error(REJECTED)
-    const [call, twin] = this.#shared.calls.get(toolCallId) ?? []
     // A replay would ask that model again, and execute its new calls. The messages have the calls that were approved.
-    if (this.#steps && !call && messages.length > 0 && !mentions(messages, toolCallId) && !this.#history?.has(name))
+    const isKnown = this.#shared.callIds.has(toolCallId) || this.#history?.has(name) || mentions(messages, toolCallId)
+    if (this.#steps && messages.length > 0 && !isKnown)
       this.#endIf(misuse(`the tool "${toolName}" was called by a model that is not durable: ${OTHER_MODEL}`))
+    const [call, twin] = this.#calls.filter((each) => each.toolCallId === toolCallId)
     const findRepair = async () => (call && !twin ? repairOf(call, toolName, tool, input) : undefined)
     return { name, round: `${this.#prefix}${this.#number}`, findRepair }
   }
