@@ -60,7 +60,9 @@ const DURABLE_REPLAY = { worker: 'durable', variant: 'replay' }
 const isNewLoop = ({ worker, variant }) => worker === 'plain' && variant === 'replay'
 const isReplayed = ({ worker, variant }) => worker === 'durable' && variant === 'replay'
 /** Version 6 sends the page a fixed text for each error, unless the application chooses one. */
-const SHOWS_ERRORS = IS_VERSION_7 ? {} : { stream: { onError: (error) => error.message ?? (error.code ? JSON.stringify(error) : error) } }
+const SHOWS_ERRORS = IS_VERSION_7
+  ? {}
+  : { stream: { onError: (error) => error.message ?? (error.code ? JSON.stringify(error) : error) } }
 const PROVIDER_TOOL = { type: 'provider', id: 'test.own', args: {}, isProviderExecuted: true }
 const providerResult = (more) => ({ type: 'tool-result', toolCallId: 'own', toolName: 'own', result: [1], ...more })
 const withProviderTool = (options, ...responses) => ({
