@@ -89,7 +89,7 @@ export class Steps {
   readonly #store: StepStore
   readonly #order: StepOrder
   readonly #guards: Guard[] = []
-  /** By label: the steps and waits that the run must begin before it does anything new, with the errors if it does not. */
+  /** By label: the steps and waits that the run must begin before anything new, with the errors if it does not. */
   readonly #expected = new Map<string, unknown>()
   /** The errors that are stored as failures with attempts left. */
   readonly #retried = new Set<unknown>()

@@ -98,7 +98,7 @@ export class Loop {
     return this.#shared.toolNames.has(toolName)
   }
 
-  /** Records a stream. The SDK repeats an interrupted call at once, so this first waits for the end of an aborted one. */
+  /** Records a stream. The SDK repeats an interrupted call at once, so this first waits for an aborted one to end. */
   inTurn<T>(signal: AbortSignal | undefined, record: () => Promise<T>): Promise<T> {
     const recorded = this.#stream?.signal?.aborted ? this.#stream.recorded.then(record, record) : record()
     this.#stream = { signal, recorded }

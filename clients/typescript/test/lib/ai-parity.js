@@ -111,7 +111,7 @@ class Agent {
   }
 }
 
-/** Approves all calls but those of `refund`, and gives the page's tools an output. Returns the model's parts for that. */
+/** Approves all calls but those of `refund`, and gives the page's tools an output. Returns that as tool parts. */
 async function replyOn(page) {
   const replies = []
   for (const { state, type, approval, toolCallId, providerExecuted } of page.lastMessage.parts) {
@@ -199,7 +199,7 @@ function assertListed(subject, ours, theirs) {
  *   both calls. `conversion` has options for `convertToModelMessages`.
  * - `responses` and `later` are the model's parts for the two questions, and `question` replaces the first one.
  * - `secret` is a text that the page must not receive.
- * - `likeUseChat` is the manual's subject for a history that differs from the responses' as it does in any `useChat` route.
+ * - `likeUseChat` is the manual's subject for a difference in the history that any route for `useChat` has.
  *   With `convertsChat`, the SDK alone also converts the chat, although the manual lists no difference.
  * - `differs(way)` returns the manual's subject for another difference, and a pattern for the lines that may differ.
  * - `refusal(way)` returns a pattern for the error with which the task must fail.
