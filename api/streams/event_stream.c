@@ -14,6 +14,7 @@
  * - The change log no longer has the records that list the changed tasks.
  * - The watch reports lost changes or a stalled node, or the state cannot be read. */
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "api/access/scope.h"
 #include "api/input/consistency.h"
@@ -24,10 +25,14 @@
 #include "api/streams/handlers.h"
 #include "api/streams/live_body.h"
 #include "api/streams/task_follower.h"
+#include "api/thread/node_status.h"
 #include "api/thread/reads.h"
 #include "api/thread/watches.h"
 #include "base/core/memory.h"
 #include "storage/schema/origin.h"
+
+#define CUT_OFF_MS       1500U
+#define CUT_OFF_TIMEOUTS 5U
 
 struct event_stream {
     struct live_body body;
@@ -242,6 +247,15 @@ static bool may_follow(const struct event_stream *stream, const struct session_r
            slice_equals(session->user_id, buffer_slice(&stream->user_id));
 }
 
+/* True if this node has had no leader for much longer than an election takes. It gets no parts of
+ * drafts then, but its heartbeats would keep the reader of an answer here. */
+static bool is_cut_off(struct api_thread *thread)
+{
+    const struct node_status *status = api_node_status(thread);
+
+    return status->leaderless_ms >= MAX(CUT_OFF_MS, CUT_OFF_TIMEOUTS * status->election_timeout_ms);
+}
+
 static enum status write_news(struct live_body *body, struct view *view)
 {
     struct event_stream *stream = CONTAINER_OF(body, struct event_stream, body);
@@ -264,10 +278,14 @@ static enum status write_news(struct live_body *body, struct view *view)
     if (status == STATUS_OK && !live_body_is_full(body)) {
         status = draft_follower_write(&stream->drafts, body, view, stream->namespace_id, &session);
     }
-    /* Somebody watches an answer, and should soon notice if this node fails. */
+    /* Somebody who watches an answer should soon notice if this node fails. */
+    bool is_watched = draft_follower_shows_any(&stream->drafts);
+
+    if (is_watched && body->is_quiet && is_cut_off(body->thread)) {
+        return STATUS_END;
+    }
     if (!stream->has_own_heartbeat) {
-        body->heartbeat_ms =
-            draft_follower_shows_any(&stream->drafts) ? LIVE_BODY_LEAST_HEARTBEAT_MS : 0;
+        body->heartbeat_ms = is_watched ? LIVE_BODY_LEAST_HEARTBEAT_MS : 0;
     }
     if (status == STATUS_OK && !live_body_is_full(body)) {
         status = task_follower_write(&stream->tasks, body, view, stream->namespace_id, &session,

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "api/streams/live_body.h"
+#include "api/thread/node_status.h"
 #include "tests/lib/api/api_fixture.h"
 
 #define EVENTS NS "/sessions/s/events"
@@ -166,6 +167,40 @@ static void heartbeats_are_frequent_while_a_draft_is_shown(void **state)
     api_free(reply);
 }
 
+static bool outlasts(struct api_fixture *f, struct reply *reply, uint64_t leaderless_ms)
+{
+    struct buffer bytes = BUFFER_EMPTY;
+    bool goes_on;
+
+    f->node->status.leaderless_ms = leaderless_ms;
+    (void)api_fresh_node_status(&f->thread);
+    CONTAINER_OF(reply->source, struct live_body, source)->is_quiet = true;
+    goes_on = api_read(reply, PIECE, &bytes);
+    buffer_close(&bytes);
+    f->node->status.leaderless_ms = 0;
+    return goes_on;
+}
+
+static void a_draft_is_not_shown_for_long_without_a_leader(void **state)
+{
+    static const unsigned cases[][2] = {{150, 1500}, {800, 4000}};
+    struct api_fixture *f = *state;
+    struct reply *reply;
+
+    append_two(f);
+    reply = get(f, EVENTS, STREAM);
+    assert_true(outlasts(f, reply, 4999));
+    api_free(reply);
+    (void)api_expect(f, "POST", DRAFTS "a", "", PART, 200, NULL);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        f->node->status.election_timeout_ms = cases[i][0];
+        reply = get(f, EVENTS, STREAM);
+        assert_true(outlasts(f, reply, cases[i][1] - 1));
+        assert_false(outlasts(f, reply, cases[i][1]));
+        api_free(reply);
+    }
+}
+
 static void the_preferred_type_is_sent(void **state)
 {
     static const struct {
@@ -239,6 +274,8 @@ int main(void)
                                         api_teardown),
         cmocka_unit_test_setup_teardown(the_client_chooses_the_heartbeat, api_setup, api_teardown),
         cmocka_unit_test_setup_teardown(heartbeats_are_frequent_while_a_draft_is_shown, api_setup,
+                                        api_teardown),
+        cmocka_unit_test_setup_teardown(a_draft_is_not_shown_for_long_without_a_leader, api_setup,
                                         api_teardown),
         cmocka_unit_test_setup_teardown(the_preferred_type_is_sent, api_setup, api_teardown),
         cmocka_unit_test_setup_teardown(no_frame_has_a_unicode_line_end, api_setup, api_teardown),
