@@ -124,6 +124,10 @@ void checks_command(struct cluster *cluster, uint64_t index, struct slice bytes,
     SIM_EXPECT(cluster->sim, command_feature_level(&command) <= cluster->last_level,
                "a command of feature level %u is in an entry of level %u",
                command_feature_level(&command), cluster->last_level);
+    if (cluster->chats != NULL && chats_executed(cluster, index, &command, result)) {
+        command_close(&command);
+        return;
+    }
     number = model_op_number(&command);
     if (command.operations[0].kind == OPERATION_FEATURE_RAISE) {
         note_raise(cluster, command.operations[0].feature_level);

@@ -132,6 +132,9 @@ struct cluster *cluster_open(struct sim *sim, const struct cluster_options *opti
     if (options->has_workers) {
         workers_open(cluster);
     }
+    if (options->has_chats) {
+        chats_open(cluster);
+    }
     if (options->crowd > 0) {
         crowd_open(cluster);
     }
@@ -159,6 +162,7 @@ void cluster_close(struct cluster *cluster)
     model_close(&cluster->model);
     churn_close(cluster);
     workers_close(cluster);
+    chats_close(cluster);
     crowd_close(cluster);
     free(cluster);
 }

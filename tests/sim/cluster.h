@@ -50,6 +50,7 @@ struct cluster_options {
     bool breaks;              /* Control connections break where something is to be sent. */
     bool has_state;           /* The nodes run the real state machine. */
     bool has_workers;         /* With that: instances of an agent take tasks. */
+    bool has_chats;           /* With the real state: a client tries the rules of ownership. */
     unsigned crowd;           /* With workers: so many others only keep their leases; hundreds. */
     bool has_no_transfer;     /* Nobody is given a state that it lacks. */
     bool has_invited_joiners; /* Those who join do not have the keys of the cluster. */
@@ -212,6 +213,7 @@ struct cluster_counts {
     uint64_t given;          /* Tasks, to workers. */
     uint64_t completed;      /* Tasks. */
     uint64_t records;        /* Steps, suspensions and signals. */
+    uint64_t chat_commands;  /* That the model of chats has judged. */
     uint64_t ended_leases;   /* Of the crowd. */
     uint64_t departed;       /* Temporary members that stopped and left. */
     uint64_t killed;         /* Those that were killed instead. */

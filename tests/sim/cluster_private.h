@@ -173,6 +173,7 @@ struct cluster {
     uint64_t founder_ids[MAX_NODES];
     struct churn *churn;     /* Or NULL. */
     struct workers *workers; /* Or NULL. */
+    struct chats *chats;     /* Or NULL. */
     struct crowd *crowd;     /* Or NULL. */
     /* The network. */
     bool cut[MAX_NODES][MAX_NODES];
@@ -310,6 +311,13 @@ bool workers_executed(struct cluster *cluster, uint64_t index, const struct comm
                       struct slice result);
 /* A leader has received these renewals. */
 void workers_renewed(struct cluster *cluster, const uint64_t *epochs, uint32_t n);
+
+/* chats.c */
+void chats_open(struct cluster *cluster);
+void chats_close(struct cluster *cluster);
+/* Any command is executed for the first time. False if it is not on a chat. */
+bool chats_executed(struct cluster *cluster, uint64_t index, const struct command *command,
+                    struct slice result);
 
 /* crowd.c */
 void crowd_open(struct cluster *cluster);

@@ -269,6 +269,7 @@ static bool run_random(struct run *run)
     draw_options(sim, &options);
     options.has_wide_window = run->seed % 7 < 2;
     options.has_workers = options.has_state && run->seed % 2 == 0;
+    options.has_chats = options.has_state && run->seed % 10 == 9;
     if (options.has_churn && run->seed % 3 == 0) {
         options.has_temporary = true;
         options.n_founders = options.n_founders > 4 ? 3 : options.n_founders;
@@ -404,7 +405,7 @@ void run_print_counts(const struct cluster_counts *counts)
         "%llu dead voters replaced, %llu feature "
         "levels raised, %llu upgrades, %llu commands executed at the base level, %llu above it, "
         "%llu refused for their level, %llu tasks given out, %llu completed, %llu steps and "
-        "signals, "
+        "signals, %llu commands on chats, "
         "%llu temporary members left, %llu "
         "were killed, %llu torn log ends, %llu doubts, %llu repairs, %llu postponed, %llu "
         "diverged\n",
@@ -421,7 +422,8 @@ void run_print_counts(const struct cluster_counts *counts)
         (unsigned long long)counts->upgrades, (unsigned long long)counts->at_base,
         (unsigned long long)counts->above_base, (unsigned long long)counts->unsupported,
         (unsigned long long)counts->given, (unsigned long long)counts->completed,
-        (unsigned long long)counts->records, (unsigned long long)counts->departed,
+        (unsigned long long)counts->records, (unsigned long long)counts->chat_commands,
+        (unsigned long long)counts->departed,
         (unsigned long long)counts->killed, (unsigned long long)counts->torn,
         (unsigned long long)counts->doubts, (unsigned long long)counts->repairs,
         (unsigned long long)counts->postponed, (unsigned long long)counts->diverged);
