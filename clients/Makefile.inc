@@ -105,6 +105,7 @@ clients_tests = \
 	clients/typescript/test/full/ai-model.test.js \
 	clients/typescript/test/full/ai-outages.test.js \
 	clients/typescript/test/full/ai-pages.test.js \
+	clients/typescript/test/full/ai-parity.test.js \
 	clients/typescript/test/full/ai-progress.test.js \
 	clients/typescript/test/full/ai-python-page.test.js \
 	clients/typescript/test/full/ai-python-route.test.js \
@@ -115,6 +116,7 @@ clients_tests = \
 	clients/typescript/test/full/ai.test.js \
 	clients/typescript/test/full/busy-worker.test.js \
 	clients/typescript/test/full/answers.test.js \
+	clients/typescript/test/full/chat-endings.test.js \
 	clients/typescript/test/full/chat-routes.test.js \
 	clients/typescript/test/full/chat-search.test.js \
 	clients/typescript/test/full/children.test.js \

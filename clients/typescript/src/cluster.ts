@@ -5,7 +5,7 @@ import { Gate } from './gate.js'
 import { uuidMaker } from './ids.js'
 import { ResponseTimes } from './patience.js'
 import { checkOptions, endpointsOf, type HoldfastOptions, type Platform, type TokenSource } from './settings.js'
-import type { Transport } from './transport.js'
+import type { PlatformTransport } from './transport.js'
 import type { Consistency, Task } from './types.js'
 import { userAgentHeader } from './version.js'
 import { Witness } from './witness.js'
@@ -15,7 +15,7 @@ export class Cluster {
   readonly namespace: string
   readonly consistency: Consistency
   readonly deadline_ms: number
-  readonly transport: Transport
+  readonly transport: PlatformTransport
   /** Completions and drafts never wait for the application's calls, and the renewals of locks wait for neither. */
   readonly gates: { calls: Gate; background: Gate; locks: Gate }
   readonly responseTimes = new ResponseTimes()

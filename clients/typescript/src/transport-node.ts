@@ -4,7 +4,7 @@ import * as https from 'node:https'
 
 import { Addresses } from './addresses.js'
 import { concat } from './encoding.js'
-import { isUnconnected, noteResponseFrom, type HttpResponse, type Transport } from './transport.js'
+import { isUnconnected, noteResponseFrom, type HttpResponse, type PlatformTransport } from './transport.js'
 
 // Shorter than the idle time after which nodes and most balancers close a connection.
 const IDLE_MS = 25_000
@@ -85,12 +85,12 @@ function closeIdle(agent: http.Agent, url: string, address: string | undefined):
     if (socket?.remotePort === remotePort && socket.remoteAddress === address) socket.destroy()
 }
 
-export function nodeTransport(ca: string | undefined): Transport {
+export function nodeTransport(ca: string | undefined): PlatformTransport {
   const [usual, reserved] = [newPool(ca), newPool(ca)]
   const byOrigin = new Map<string, Addresses>()
   let insecureHTTPParser: true | undefined
 
-  const transport: Transport = (asked, onProgress = () => undefined) => {
+  const transport: PlatformTransport = (asked, onProgress = () => undefined) => {
     const { url, method, body } = asked
     const isSecure = url.startsWith('https:')
     const agent = (asked.isReserved ? reserved : usual)[isSecure ? 'secure' : 'plain']
@@ -133,5 +133,6 @@ export function nodeTransport(ca: string | undefined): Transport {
     const avoid = (): void => void (addresses.noteFailure(address) && closeIdle(agent, url, address))
     return { response, mayBeSent: () => mayBeSent, abort: () => request.destroy(), avoid }
   }
-  return Object.assign(transport, { hasBackground: !IS_IMITATED })
+  transport.hasBackground = !IS_IMITATED
+  return transport
 }

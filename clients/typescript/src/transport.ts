@@ -33,9 +33,10 @@ export interface Exchange {
   avoid?(): void
 }
 
-export interface Transport {
-  /** Calls `onProgress` whenever it sees a part of either body move. */
-  (request: HttpRequest, onProgress?: () => void): Exchange
+/** Calls `onProgress` whenever it sees a part of either body move. */
+export type Transport = (request: HttpRequest, onProgress?: () => void) => Exchange
+
+export interface PlatformTransport extends Transport {
   /** It can spare a connection for a request that nobody awaits. A browser cannot, because it has six for each host. */
   hasBackground?: boolean
 }
