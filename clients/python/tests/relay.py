@@ -44,7 +44,7 @@ class Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(data)
 
-    do_GET = do_PUT = do_POST = do_DELETE = forward
+    do_GET = do_PUT = do_PATCH = do_POST = do_DELETE = forward
 
     def log_message(self, *_):
         """The requests are in `Relay.requests`."""

@@ -11,9 +11,10 @@ import pytest
 from langgraph.store.base import PutOp
 
 from cluster import rounds
-from holdfast_client import Conflict, InvalidArgument, encode_vector
+from holdfast_client import Conflict, Holdfast, InvalidArgument, encode_vector
 from holdfast_client.langgraph import HoldfastStore
 from langgraph_lib import PACKAGE
+from relay import Relay
 
 CLUSTER = {"size": 3}
 NS = ("notes",)
@@ -97,8 +98,6 @@ def test_reindex_embeds_what_lacks_vectors_and_leaves_what_changes_meanwhile(hf)
     plain.batch(PutOp(NS, f"k{i}", {"text": "b"}) for i in range(101))
     plain.put((*NS, "below"), "own", {"text": "b", "title": "a"}, index=["title"])
     plain.put(NS, "hidden", {"text": "a"}, index=False)
-    with pytest.warns(UserWarning, match="103 memories.*reindex"):
-        assert HoldfastStore(hf, index=index_of()).search(NS, query="a") == []
     store = HoldfastStore(hf, index=index_of(embed=embed))
     assert [store.reindex(NS) for _ in range(3)] == [101, 1, 0]
     assert [keys(store.search(NS, query=query, limit=1)) for query in "ac"] == [["own"], ["k0"]]
@@ -132,6 +131,61 @@ async def test_reindex_embeds_one_at_a_time_after_an_error_and_names_the_rejecte
     assert calls == ["abcd", "a", "b", "bcd", "b"]
     store.put(NS, "b", {"text": "b"}, index=False)
     assert (store.reindex(NS), sorted(keys(store.search(NS, query="a")))) == (2, ["a", "c", "d"])
+
+
+def put_all(hf, texts):
+    HoldfastStore(hf, user=lambda _: "ann").batch(PutOp(NS, text, {"text": text}) for text in texts)
+
+
+async def test_searches_embed_the_matching_memories_that_lack_vectors_and_keep_their_user(hf):
+    calls = []
+
+    def embed(texts):
+        calls.append("".join(texts))
+        return letters(texts)
+
+    put_all(hf, "abc")
+    store = HoldfastStore(hf, index=index_of(embed=embed))
+    assert keys(store.search(NS, query="aa", filter={"text": "b"})) == ["b"]
+    for query in "aa", "cc":
+        assert keys(await store.asearch(NS, query=query, limit=1)) == [query[0]]
+    assert calls == ["aa", "b", "aa", "ac", "cc"]
+    assert {row.user_id for row in hf.items.list()} == {"ann"}
+
+
+def test_a_search_fails_if_it_would_embed_more_than_1000_memories_or_cannot_write(cluster, hf):
+    put_all(hf, ["a", *(f"b{i}" for i in range(1000))])
+    store = HoldfastStore(hf, index=index_of())
+    with pytest.raises(RuntimeError, match="omit 1001 memories that lack vector:m: call reindex"):
+        store.search(NS, query="a")
+    store.delete(NS, "b0")
+    with Relay(cluster.endpoints[0]) as relay:
+        relay.refuses = lambda request: request.method == "PATCH"
+        reader = HoldfastStore(Holdfast([relay.endpoint], namespace=hf.namespace), index=index_of())
+        with pytest.raises(RuntimeError, match=r"omit 1000 .* cannot write them: call reindex"):
+            reader.search(NS, query="a")
+    assert keys(store.search(NS, query="a", limit=1)) == ["a"]
+
+
+def test_a_search_omits_a_memory_whose_text_the_model_rejects_and_fails_for_any_other_error(hf):
+    refusal = ValueError()
+
+    def embed(texts):
+        if "b" in texts:
+            raise OverflowError from refusal
+        return letters(texts)
+
+    put_all(hf, "abc")
+    store = HoldfastStore(hf, index=index_of(embed=embed))
+    refusal.status_code = 503
+    with pytest.raises(OverflowError):
+        store.search(NS, query="c")
+    refusal.status_code = 400
+    with pytest.warns(UserWarning, match="omitted 1 memories.*reindex"):
+        assert keys(store.search(NS, query="c")) == ["c", "a"]
+    for status in 413, 422:
+        refusal.status_code = status
+        assert keys(store.search(NS, query="c")) == ["c", "a"]
 
 
 async def test_the_model_gets_16_calls_at_a_time_and_delays_no_other_call(hf):

@@ -2,14 +2,20 @@
 import type { Item, PutOperation, SearchItem, SearchOperation } from '@langchain/langgraph-checkpoint'
 
 import * as is from '../arguments.js'
+import { chainOf, failedStatusOf } from '../causes.js'
 import type { Client } from '../client.js'
-import { InvalidArgument, PreconditionFailed, unlessAbsent } from '../errors.js'
+import { HoldfastError, InvalidArgument, PreconditionFailed, unlessAbsent } from '../errors.js'
 import { MOST_DIMENSIONS, encodeVector, type Vector } from '../vectors.js'
-import { compileFilter } from './filter.js'
-import { CURRENT } from './requests.js'
+import { compileFilter, type Predicate } from './filter.js'
+import { Limiter } from './limiter.js'
+import { CURRENT, type Row } from './requests.js'
 import { itemFilterOf, memoryOf, prefixOf } from './store-layout.js'
 
 const MOST_ROWS = 500
+/** A search embeds at most this many memories that lack vectors. */
+const MOST_SKIPPED = 1000
+/** The statuses with which a model rejects a text. */
+const REJECTIONS: unknown[] = [400, 413, 422]
 
 export interface HoldfastIndexConfig {
   dims: number
@@ -53,6 +59,8 @@ function valuesAt(value: unknown, [token, ...rest]: string[]): unknown[] {
 
 export class StoreIndex {
   readonly #field: string
+  /** Concurrent searches of one prefix would each pay for the same vectors. */
+  readonly #limiter = new Limiter(1)
   #hasWarned = false
 
   constructor(
@@ -94,7 +102,7 @@ export class StoreIndex {
   async search(query: string, operation: SearchOperation): Promise<SearchItem[]> {
     const [prefix, offset, limit] = [prefixOf(operation.namespacePrefix), operation.offset ?? 0, operation.limit ?? 10]
     const pattern = operation.filter ?? {}
-    compileFilter(pattern) // For the same errors as without a query.
+    const matches = compileFilter(pattern)
     is.integer(0, MOST_ROWS)(offset, 'offset')
     is.integer(0, MOST_ROWS)(limit, 'limit')
     is.integer(0, MOST_ROWS)(offset + limit, 'offset + limit')
@@ -102,7 +110,12 @@ export class StoreIndex {
     const vector = this.#checked(await this.config.embeddings.embedQuery(query))
     const filter = itemFilterOf(pattern)
     const search = { prefix, field: this.#field, vector, filter, limit: offset + limit, ...CURRENT }
-    const { items, skipped } = await this.hf.items.search(search)
+    let found = await this.hf.items.search(search)
+    if (found.skipped > 0) {
+      await this.#embedSkipped(prefix, matches, found.skipped)
+      found = await this.hf.items.search(search)
+    }
+    const { items, skipped } = found
     if (skipped > 0 && !this.#hasWarned) {
       this.#hasWarned = true
       console.warn(`holdfast-client: a search has omitted ${skipped} memories that lack ${this.#field}; call reindex()`)
@@ -110,30 +123,54 @@ export class StoreIndex {
     return items.slice(offset).map((row) => ({ ...memoryOf(row), score: row.score }))
   }
 
-  async #embedAlone(memory: Stored): Promise<void> {
+  /** Returns the keys of the items that it has changed. */
+  reindex(namespace: string[]): Promise<string[]> {
+    return this.#embedStored(
+      prefixOf(namespace),
+      (memory) => this.#lacksVectors(memory),
+      (error, { key, namespace }) => {
+        // The error belongs to the provider, and its message may be read-only.
+        const name = `${JSON.stringify(key)} in ${JSON.stringify(namespace)}`
+        console.warn(`holdfast-client: reindex() could not embed the memory ${name}`)
+        throw error
+      },
+    )
+  }
+
+  /** Embeds the memories that a search has skipped, except those whose text the model rejects. */
+  async #embedSkipped(prefix: string, matches: Predicate, count: number): Promise<void> {
+    const problem = `a search would omit ${count} memories that lack ${this.#field}`
+    if (count > MOST_SKIPPED) throw new Error(`${problem}: call reindex()`)
+    const isSkipped = (memory: Stored): boolean => memory[this.#field] == null && matches(memory.value)
+    const unlessRejected = (error: unknown): void => {
+      if (!REJECTIONS.includes(chainOf(error).map(failedStatusOf).find(Boolean))) throw error
+    }
     try {
-      await this.embed([memory])
-    } catch (error) {
-      // The error belongs to the provider, and its message may be read-only.
-      const name = `${JSON.stringify(memory.key)} in ${JSON.stringify(memory.namespace)}`
-      console.warn(`holdfast-client: reindex() could not embed the memory ${name}`)
-      throw error
+      await this.#limiter.run(prefix, () => this.#embedStored(prefix, isSkipped, unlessRejected))
+    } catch (cause) {
+      if (!(cause instanceof HoldfastError && cause.method === 'PATCH')) throw cause
+      throw new Error(`${problem}, and this store cannot write them: call reindex() with one that can`, { cause })
     }
   }
 
-  /** Returns the keys of the items that it has changed. */
-  async reindex(namespace: string[]): Promise<string[]> {
-    const list = this.hf.items.list<Stored>({ prefix: prefixOf(namespace), values: true, limit: 100, ...CURRENT })
+  /** `onFailure` gets the model's error for a single memory. If it returns, that memory stays as it is. */
+  async #embedStored(
+    prefix: string,
+    isWanted: (memory: Stored) => boolean,
+    onFailure: (error: unknown, memory: Stored) => void,
+  ): Promise<string[]> {
+    const list = this.hf.items.list<Stored>({ prefix, values: true, limit: 100, ...CURRENT })
     const changed: string[] = []
     for (let cursor: string | null | undefined; cursor !== null;) {
       const page = await list.page(cursor)
       page.items.forEach(memoryOf)
-      const rows = page.items.filter(({ value }) => this.#lacksVectors(value as Stored))
+      const rows = (page.items as Row<Stored>[]).filter(({ value }) => isWanted(value))
       // A model can reject one text, or their number. Any other error comes again below.
-      const [together] = await Promise.allSettled([this.embed(rows.map(({ value }) => value as Stored))])
+      const [together] = await Promise.allSettled([this.embed(rows.map(({ value }) => value))])
       for (const { key, value, revision } of rows) {
-        if (together.status === 'rejected') await this.#embedAlone(value as Stored)
-        const patching = this.hf.items.patch(key, { [this.#field]: value?.[this.#field] }, { if_match: revision })
+        if (together.status === 'rejected') await this.embed([value]).catch((error: unknown) => onFailure(error, value))
+        if (this.#lacksVectors(value)) continue
+        const patching = this.hf.items.patch(key, { [this.#field]: value[this.#field] }, { if_match: revision })
         const unlessChanged = (error: unknown) =>
           error instanceof PreconditionFailed ? undefined : Promise.reject(error as Error)
         if (await unlessAbsent(patching).catch(unlessChanged)) changed.push(key)

@@ -90,7 +90,6 @@ test('a wrong model or configuration writes nothing', async () => {
 })
 
 test('reindex embeds what lacks vectors, and leaves what changes meanwhile', async (t) => {
-  const warn = t.mock.method(console, 'warn', () => {})
   const [hf, { index }] = [await emptyClient(cluster), indexOf({ fields: ['text'] })]
   const [plain, store] = [new HoldfastStore(hf, { user: () => 'ann' }), new HoldfastStore(hf, { index })]
   await plain.batch(
@@ -98,11 +97,6 @@ test('reindex embeds what lacks vectors, and leaves what changes meanwhile', asy
   )
   await plain.put([...NS, 'below'], 'own', { text: 'b', title: 'a' }, ['title'])
   await plain.put(NS, 'hidden', { text: 'a' }, false)
-  for (const query of 'ab') assert.deepEqual(await store.search(NS, { query }), [])
-  assert.deepEqual(
-    warn.mock.calls.map((call) => /103 memories.*reindex/.test(call.arguments[0])),
-    [true],
-  )
 
   const { embedDocuments } = index.embeddings
   t.mock.method(index.embeddings, 'embedDocuments').mock.mockImplementationOnce(async (texts) => {
@@ -146,6 +140,51 @@ test('reindex embeds one at a time after an error, and names the rejected memory
   await store.put(NS, 'b', { text: 'b' }, false)
   assert.equal(await store.reindex(NS), 2)
   assert.deepEqual(keys(await store.search(NS, { query: 'a' })).sort(), ['a', 'c', 'd'])
+})
+
+const putAll = (hf, texts) =>
+  new HoldfastStore(hf, { user: () => 'ann' }).batch(texts.map((text) => ({ namespace: NS, key: text, value: { text } })))
+
+test('searches embed the matching memories that lack vectors, once, and keep their user', async () => {
+  const [hf, { calls, index }] = [await emptyClient(cluster), indexOf({ fields: ['text'] })]
+  const store = new HoldfastStore(hf, { index })
+  await putAll(hf, ['a', 'b', 'c'])
+  assert.deepEqual(keys(await store.search(NS, { query: 'a', filter: { text: 'b' } })), ['b'])
+  const found = await store.batch([...'ac'].map((query) => ({ namespacePrefix: NS, query, limit: 1 })))
+  assert.deepEqual(found.map(keys), [['a'], ['c']])
+  assert.deepEqual(calls, [['b'], ['a', 'c']])
+  assert.ok((await hf.items.list().toArray()).every(({ user_id }) => user_id === 'ann'))
+})
+
+test('a search fails if it would embed more than 1000 memories, or cannot write', async () => {
+  const [hf, { calls, index }] = [await emptyClient(cluster), indexOf({ fields: ['text'] })]
+  const search = (client = hf) => new HoldfastStore(client, { index }).search(NS, { query: 'a', limit: 1 })
+  const onlyRead = (url, init) => (init.method === 'PATCH' ? Response.json({}, { status: 403 }) : fetch(url, init))
+  await putAll(hf, ['a', ...Array.from({ length: 1000 }, (_, i) => `b${i}`)])
+  await assert.rejects(search(), /omit 1001 memories that lack vector:m: call reindex/)
+  assert.deepEqual(calls, [])
+  await new HoldfastStore(hf).delete(NS, 'b0')
+  const reader = cluster.client({ namespace: hf.namespace, fetch: onlyRead })
+  await assert.rejects(search(reader), /omit 1000 memories .* cannot write them: call reindex/)
+  assert.deepEqual(keys(await search()), ['a'])
+})
+
+test('a search omits a memory whose text the model rejects, and fails for any other error', async (t) => {
+  const warn = t.mock.method(console, 'warn', () => {})
+  const [hf, { index }] = [await emptyClient(cluster), indexOf({ fields: ['text'] })]
+  let status = 503
+  index.embeddings.embedDocuments = async (texts) => {
+    if (texts.includes('b')) throw new Error('the model has failed', { cause: { status } })
+    return texts.map(lettersOf)
+  }
+  const store = new HoldfastStore(hf, { index })
+  await putAll(hf, ['a', 'b', 'c'])
+  await assert.rejects(store.search(NS, { query: 'c' }), /the model has failed/)
+  for (status of [400, 413, 422]) assert.deepEqual(keys(await store.search(NS, { query: 'c' })), ['c', 'a'])
+  assert.deepEqual(
+    warn.mock.calls.map((call) => /omitted 1 memories.*reindex/.test(call.arguments[0])),
+    [true],
+  )
 })
 
 test('a batch runs 16 searches at a time, before its writes, and begins none after a failure', async (t) => {

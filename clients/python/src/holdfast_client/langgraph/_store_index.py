@@ -2,14 +2,16 @@
 
 import json
 import warnings
+from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
 from langgraph.store.base import IndexConfig, Item, SearchItem, SearchOp
 from langgraph.store.base.embed import ensure_embeddings, get_text_at_path
 
-from .. import InvalidArgument, ItemRow, NotFound, PreconditionFailed, encode_vector
+from .. import HoldfastError, InvalidArgument, ItemRow, NotFound, PreconditionFailed, encode_vector
 from .. import _checks as check
+from .._causes import chains_of, status_of
 from .._operation import encode
 from .._vectors import MOST_DIMENSIONS
 from ._filter import compile_filter
@@ -19,6 +21,8 @@ from ._store_layout import Namespace, memory_of, prefix_of
 from ._store_scans import search_on_node
 
 REINDEXED_ROWS = 100
+MOST_SKIPPED = 1000  # A search embeds at most this many memories that lack vectors.
+REJECTIONS = 400, 413, 422  # The statuses with which a model rejects a text.
 
 Stored = dict[str, Any]  # The value of a memory's item.
 
@@ -42,6 +46,17 @@ _check_config = check.fields(
 class HoldfastIndexConfig(IndexConfig):
     model: str
     """The model's name. A search uses only the vectors that were stored under this name."""
+
+
+def _raise_with_name(error: Exception, memory: Stored) -> None:
+    name = f"{memory['key']!r} in {tuple(memory['namespace'])!r}"
+    error.add_note(f"reindex() could not embed the memory {name}")
+    raise error
+
+
+def _raise_unless_rejected(error: Exception, _: Stored) -> None:
+    if next(filter(None, map(status_of, next(chains_of(error)))), None) not in REJECTIONS:
+        raise error
 
 
 class StoreIndex:
@@ -100,6 +115,9 @@ class StoreIndex:
             lambda _: model.embed_query(query), lambda _: model.aembed_query(query)
         )
         found = yield from search_on_node(op, field=self._field, vector=self._checked(vector))
+        if found.skipped > 0:
+            yield from self._embed_skipped(op, found.skipped)
+            found = yield from search_on_node(op, field=self._field, vector=vector)
         if found.skipped > 0 and not self._has_warned:
             self._has_warned = True
             omitted = f"{found.skipped} memories that lack {self._field}"
@@ -121,29 +139,52 @@ class StoreIndex:
             return True
         return False
 
-    def _embed_alone(self, memory: Stored) -> Plan[None]:
-        try:
-            yield from self.embed([memory])
-        except Exception as error:
-            name = f"{memory['key']!r} in {tuple(memory['namespace'])!r}"
-            error.add_note(f"reindex() could not embed the memory {name}")
-            raise
-
     def reindex(self, namespace: Namespace) -> Plan[list[str]]:
         """Returns the keys of the items that it has changed."""
+        return self._embed_stored(namespace, self._lacks_vectors, _raise_with_name)
+
+    def _embed_skipped(self, op: SearchOp, count: int) -> Plan[None]:
+        """Embeds the memories that a search has skipped, unless the model rejects their text."""
+        problem = f"a search would omit {count} memories that lack {self._field}"
+        if count > MOST_SKIPPED:
+            raise RuntimeError(f"{problem}: call reindex()")
+        matches = compile_filter(op.filter)
+
+        def is_skipped(memory: Stored) -> bool:
+            return memory.get(self._field) is None and matches(memory["value"])
+
+        try:
+            yield from self._embed_stored(op.namespace_prefix, is_skipped, _raise_unless_rejected)
+        except HoldfastError as error:
+            if error.method != "PATCH":
+                raise
+            remedy = "this store cannot write them: call reindex() with one that can"
+            raise RuntimeError(f"{problem}, and {remedy}") from error
+
+    def _embed_stored(
+        self,
+        namespace: Namespace,
+        is_wanted: Callable[[Stored], bool],
+        on_failure: Callable[[Exception, Stored], None],
+    ) -> Plan[list[str]]:
+        """`on_failure` gets the model's error for one memory. If it returns, that memory stays."""
         changed, cursor = [], None
         while True:
             page = yield Scan(prefix_of(namespace), True, REINDEXED_ROWS, cursor)
             for row in page.items:
                 memory_of(Item, row)
-            rows = [row for row in page.items if self._lacks_vectors(row.value)]
+            rows = [row for row in page.items if is_wanted(row.value)]
             # Ignore a failure of the batch: the model may reject just one text, or the batch size.
-            # The loop below then embeds each memory separately, and raises any error that persists.
+            # The loop below then embeds each memory separately, and gets any error that persists.
             with suppress(Exception):
                 yield from self.embed([row.value for row in rows])
             for row in rows:
-                if self._lacks_vectors(row.value):
-                    yield from self._embed_alone(row.value)
+                try:
+                    if self._lacks_vectors(row.value):
+                        yield from self.embed([row.value])
+                except Exception as error:
+                    on_failure(error, row.value)
+                    continue
                 if (yield from self._patch(row)):
                     changed.append(row.key)
             if (cursor := page.next_cursor) is None:
