@@ -21,7 +21,11 @@ TESTS = {
         [f"full/test_langgraph{part}.py" for part in ("", "_model", "_runs", "_store")],
         ["langgraph-checkpoint-conformance"],
     ),
-    "openai-agents": (["full/test_openai_agents.py", "full/test_openai_agents_runs.py"], []),
+    "openai-agents": (
+        [f"full/test_{name}.py" for name in ("openai_agents", "openai_agents_runs")]
+        + ["full/test_parity_openai_agents.py"],
+        [],
+    ),
     "pydantic-ai": (["full/test_pydantic_ai.py"], ["starlette"]),
 }
 # By extra: pytest's arguments for its chat worker. These run without a provider's package.

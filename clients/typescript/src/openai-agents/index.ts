@@ -94,12 +94,13 @@ export class HoldfastSession implements Session {
 
   /**
    * Calls `runAgent` with the arguments for the SDK's `run()`, which uses the task's session. Each finished round of
-   * tools is stored, and a further attempt continues after it. The task waits through an outage of the model.
+   * tools is stored, and a further attempt continues after it, with `isContinued`. The task waits through an outage of
+   * the model.
    */
   static async run<Input extends string | object, Result>(
     task: RunningTask<unknown>,
     input: Input,
-    runAgent: (input: Input | AgentInputItem[], options: AgentRunOptions) => Promise<Result>,
+    runAgent: (input: Input | AgentInputItem[], options: AgentRunOptions, isContinued: boolean) => Promise<Result>,
     options: HoldfastRunOptions,
   ): Promise<Result> {
     checkInput(input, 'input')
@@ -114,7 +115,7 @@ export class HoldfastSession implements Session {
       rounds: new Rounds(task, fields.user_id ?? task.user_id ?? undefined),
       config: runConfig,
       input,
-      runAgent: (input, options) => runAgent(input as Input, options),
+      runAgent: (input, ...more) => runAgent(input as Input, ...more),
     })
   }
 

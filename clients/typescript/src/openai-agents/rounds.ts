@@ -19,7 +19,9 @@ function identityOf({ type = 'message', callId, id, role }: Fields): string {
 
 const isResult = ({ type = '' }: Fields): boolean => /_(result|output)$/.test(type)
 
-function lastIndexOf(items: AgentInputItem[], isWanted: (item: Fields) => boolean): number {
+export const isQuestion = (item: object): boolean => 'role' in item && item.role === 'user'
+
+export function lastIndexOf(items: AgentInputItem[], isWanted: (item: Fields) => boolean): number {
   let index = items.length - 1
   while (index >= 0 && !isWanted(items[index] as Fields)) index--
   return index
@@ -34,6 +36,8 @@ export class Rounds {
   readonly #keys: string[] = []
   /** Finds the last item that needs no storing. Undefined until the model's first input is known. */
   #isLastKnown: ((item: Fields) => boolean) | undefined
+  /** That item's index in the model's previous input. */
+  #knownIndex: number | undefined
 
   constructor(
     private readonly task: RunningTask<unknown>,
@@ -55,18 +59,19 @@ export class Rounds {
   /** For a resumed run, whose first model call already follows tools. `last` is the session's last item. */
   resumeAfter(last: AgentInputItem | undefined): void {
     const identity = last && identityOf(last as Fields)
-    this.#isLastKnown = (item) => identityOf(item) === identity || item.role === 'user'
+    this.#isLastKnown = (item) => identityOf(item) === identity || isQuestion(item)
   }
 
   /** Stores what the model's input has gained since its previous call. */
   async storeInput(input: AgentInputItem[]): Promise<void> {
     if (this.#isLastKnown !== undefined && this.isIntact) {
-      const index = lastIndexOf(input, this.#isLastKnown)
+      const index = this.#indexOfKnown(input, this.#isLastKnown)
       // The runner omits everything before a compaction.
       this.isIntact = index >= 0 || (input[0] as Fields | undefined)?.type === 'compaction'
       if (this.isIntact) await this.#put(input.slice(index + 1))
     }
     this.#noteLast(input)
+    this.#knownIndex = input.length - 1
   }
 
   /** Stores a round that no model call has followed, without its answer and its open calls. */
@@ -82,6 +87,14 @@ export class Rounds {
   /** Deletes the rounds when the task completes. Those for which the effects have no room expire. */
   deleteAtEnd(): void {
     for (const key of this.#keys) if (this.task.effects.items.delete(key, { else: 'skip' }) + 1 >= MOST_EFFECTS) break
+  }
+
+  /** Messages that arrive during a run follow its tools, and look like its question. */
+  #indexOfKnown(input: AgentInputItem[], isKnown: (item: Fields) => boolean): number {
+    const index = this.#knownIndex
+    if (index !== undefined && index in input && isKnown(input[index] as Fields)) return index
+    const end = index === undefined ? lastIndexOf(input, ({ role }) => role === undefined) + 1 : input.length
+    return lastIndexOf(input.slice(0, end), isKnown)
   }
 
   #noteLast(items: AgentInputItem[]): void {

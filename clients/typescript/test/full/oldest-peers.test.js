@@ -15,7 +15,10 @@ function oldest(name) {
   return `${name}@${version}`
 }
 
-const MORE_FILES = { langgraph: ['langgraph-runs', 'langgraph-store'], 'openai-agents': ['openai-agents-runs'] }
+const MORE_FILES = {
+  langgraph: ['langgraph-runs', 'langgraph-store'],
+  'openai-agents': ['openai-agents-parity', 'openai-agents-runs'],
+}
 
 const PACKAGES = {
   'ag-ui': [oldest('@ag-ui/core'), oldest('rxjs'), oldest('zod'), '@ag-ui/client@1.0.2'],

@@ -31,7 +31,7 @@ def _is_result(item: Any) -> bool:
     return str(item.get("type")).endswith("_output")
 
 
-def _last_index(items: Sequence[Any], is_wanted: Callable[[Any], bool]) -> int:
+def last_index(items: Sequence[Any], is_wanted: Callable[[Any], bool]) -> int:
     return next((i for i in reversed(range(len(items))) if is_wanted(items[i])), -1)
 
 
@@ -46,6 +46,7 @@ class Rounds:
         self._keys: list[str] = []
         # Finds the last item that needs no storing. None until the model's first input is known.
         self._is_last_known: Callable[[Any], bool] | None = None
+        self._known_index: int | None = None  # That item's index in the model's previous input.
 
     async def load(self) -> list[Any]:
         """Returns the items that earlier attempts have stored."""
@@ -66,21 +67,22 @@ class Rounds:
     async def store_input(self, items: Sequence[Any]) -> None:
         """Stores what the model's input has gained since its previous call."""
         if self._is_last_known is not None and self.is_intact:
-            index = _last_index(items, self._is_last_known)
+            index = self._index_of_known(items, self._is_last_known)
             self.is_intact = index >= 0
             if self.is_intact:
                 await self._put(items[index + 1 :])
         if items:
             identity = _identity_of(items[-1])
             self._is_last_known = lambda item: _identity_of(item) == identity
+            self._known_index = len(items) - 1
 
     async def store_end(self, items: Sequence[Any]) -> None:
         """Stores a round that no model call has followed, without its answer and its open calls."""
         if self._is_last_known is None or not self.is_intact:
             return
-        if (index := _last_index(items, self._is_last_known)) < 0:
+        if (index := last_index(items, self._is_last_known)) < 0:
             return
-        added = items[index + 1 : _last_index(items, _is_result) + 1]
+        added = items[index + 1 : last_index(items, _is_result) + 1]
         answered = {item.get("call_id") for item in added if _is_result(item)}
         await self._put(
             [i for i in added if i.get("type") != "function_call" or i["call_id"] in answered]
@@ -91,6 +93,15 @@ class Rounds:
         for key in self._keys:
             if self._task.effects.items.delete(key, or_skip=True) + 1 >= MOST_EFFECTS:
                 break
+
+    def _index_of_known(self, items: Sequence[Any], is_known: Callable[[Any], bool]) -> int:
+        """Messages that arrive during a run follow its tools, and look like its question."""
+        index = self._known_index
+        if index is not None and index < len(items) and is_known(items[index]):
+            return index
+        if index is None:  # A resumed run.
+            items = items[: last_index(items, lambda item: "role" not in item) + 1]
+        return last_index(items, is_known)
 
     async def _put(self, items: Sequence[Any]) -> None:
         if items:

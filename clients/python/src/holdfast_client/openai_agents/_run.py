@@ -2,6 +2,7 @@
 
 import asyncio
 import inspect
+import math
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from typing import Any
@@ -11,6 +12,7 @@ from agents.run import CallModelData, ModelInputData
 
 from .. import AsyncTask, Release, Task, flag_outage
 from .._background.steps import STOPPED_TOOLS_S
+from ._continuation import Continuation, split_at_question
 from ._deferred import Deferred
 from ._rounds import Rounds
 
@@ -32,6 +34,7 @@ class AgentRun(RunHooks[Any]):
         self._agents: set[int] = set()
         self._input: list[Any] = []  # The model's next input, before the application's filter.
         self._has_open_round = False  # Tools may have begun whose results are not stored.
+        self._continuation: Continuation | None = None
         for name in dir(hooks):
             if name.startswith("on_") and name not in vars(AgentRun):
                 setattr(self, name, getattr(hooks, name))
@@ -40,16 +43,21 @@ class AgentRun(RunHooks[Any]):
         self, given: Any, session: Session, history: Deferred, run: Callable[..., Awaitable[T]]
     ) -> T:
         """`given` is a list of items, or a RunState."""
-        stored, before = await self._rounds.load(), []
+        stored = await self._rounds.load()
+        before: list[Any] = []
+        turn: list[Any] = []
         if isinstance(given, list):
             given = given + stored
         elif stored:
             # The session has the question. Resuming the state would repeat its approved tools.
             given = stored
+            _, turn = split_at_question(await history.read(math.inf))
         else:
             self._rounds.resume_after(before := await history.read(1))
             self._has_open_round = True
         config = replace(self._config, call_model_input_filter=self._filter)
+        if stored:
+            self._continuation = Continuation(config, session, turn, stored)
         added_before = len(history.added())
 
         async def run_and_store() -> T:
@@ -75,6 +83,11 @@ class AgentRun(RunHooks[Any]):
         filtered = call.model_data if own is None else own(call)
         return await filtered if inspect.isawaitable(filtered) else filtered
 
+    async def on_agent_start(self, context: Any, agent: Any) -> None:
+        await self._hooks.on_agent_start(context, agent)
+        if self._continuation is not None:
+            self._continuation.on_agent_start(agent)
+
     async def on_llm_start(self, context: Any, agent: Any, *args: Any, **kwargs: Any) -> None:
         self._agents.add(id(agent))
         await self._rounds.store_input(self._input)
@@ -85,6 +98,8 @@ class AgentRun(RunHooks[Any]):
 
     async def on_llm_end(self, context: Any, agent: Any, response: ModelResponse) -> None:
         self._limit.reschedule(None)
+        if self._continuation is not None:
+            self._continuation.on_response()
         await self._hooks.on_llm_end(context, agent, response)
         if any(item.type not in ("message", "reasoning") for item in response.output):
             if response.output[-1].type != "message":  # Keep an answer that follows hosted tools.
