@@ -2,6 +2,7 @@
 
 import ast
 import asyncio
+import json
 import re
 import threading
 from functools import partial
@@ -10,6 +11,7 @@ from pathlib import Path
 import agents
 import pytest
 from agents import Agent, Model, ModelResponse, RunConfig, RunHooks, Runner, Usage
+from openai import AsyncOpenAI
 from openai.types.responses import (
     ResponseFunctionToolCall,
     ResponseOutputMessage,
@@ -19,7 +21,7 @@ from openai.types.responses import (
 from cluster import PATIENCE_S
 from holdfast_client import AsyncTask, InvalidArgument, new_id
 from holdfast_client.openai_agents import HoldfastSession, _run
-from provider import shorten_delays
+from provider import HEAD, providing, shorten_delays
 from steps_lib import ended, throw, working
 
 PAGE = Path(__file__).parents[2] / "docs/openai-agents.md"
@@ -279,6 +281,61 @@ def test_each_round_is_stored_once_and_leaves_room_in_the_effects(hf):
     assert ask(hf, handler_of(Payer(160).agent, max_turns=161)).result == "Paid."
     values = hf.items.list(prefix="agent-rounds/", values=True, limit=500)
     assert {len(row.value) for row in values} == {2}
+
+
+def text_chunk(content, finish_reason=None):
+    choice = {"index": 0, "delta": {"content": content}, "finish_reason": finish_reason}
+    return {"choices": [choice]}
+
+
+USAGE = {"usage": {"prompt_tokens": 1, "completion_tokens": 4, "total_tokens": 5}}
+
+
+@pytest.mark.parametrize("end", [text_chunk("", "stop"), {"choices": []} | USAGE])
+def test_a_stream_that_ends_early_fails_the_attempt_but_only_inside_a_run(hf, end, monkeypatch):
+    half = [{"choices": []}, text_chunk("It is") | USAGE]
+    streams = [half, [*half, text_chunk(" not safe."), end], half]
+
+    def answer(response, *_):
+        chunks = (HEAD | {"object": "chat.completion.chunk"} | each for each in streams.pop(0))
+        response.begin(200, "text/event-stream")
+        response.send(*(f"data: {json.dumps(each)}\n\n" for each in chunks), "")
+
+    async def run_agent(**given):
+        async with AsyncOpenAI(base_url=provider.url, api_key="none") as client:
+            agent = Agent("a", model=agents.OpenAIChatCompletionsModel("mock", client))
+            result = Runner.run_streamed(agent, **given)
+            async for _ in result.stream_events():
+                pass
+        return result.final_output
+
+    async def handle(task):
+        return [await HoldfastSession.run(task, "Safe?", run_agent), await run_agent(input="Safe?")]
+
+    with providing() as provider:
+        monkeypatch.setattr(provider.RequestHandlerClass, "answer", answer)
+        task = ask(hf, handle)
+    hint = "_cut_streams.py needs ChatCmplStreamHandler.handle_stream to read the raw chunks"
+    assert (task.result, types_of(task)) == (
+        ["It is not safe.", "It is"],
+        ["ModelBehaviorError"],
+    ), hint
+    assert history(hf) == ["user", "assistant"]
+
+
+def test_the_sdk_reads_the_runs_settings_after_on_agent_start():
+    config, payer = RunConfig(), Payer(0)
+
+    class Hooks(RunHooks):
+        async def on_agent_start(self, *_):
+            config.model_settings = agents.ModelSettings(tool_choice="auto")
+
+    async def respond(model_settings, **_):
+        return ModelResponse([said(str(model_settings.tool_choice))], Usage(), None)
+
+    payer.get_response = respond
+    result = asyncio.run(Runner.run(payer.agent, "Hi", run_config=config, hooks=Hooks()))
+    assert result.final_output == "auto", "_continuation.py lifts a forced tool choice in this way"
 
 
 def test_bad_arguments_are_named(hf):

@@ -5,6 +5,7 @@ import { flagOutage, nameOf, type Cause } from '../causes.js'
 import { isLeaving, releaseAtEnd, type RunningTask } from '../run.js'
 import { Release } from '../task-errors.js'
 import { continueRun, isState, refuseForcedTool } from './continuation.js'
+import { checkingStreams } from './cut-streams.js'
 import type { Deferred } from './deferred.js'
 import type { Rounds } from './rounds.js'
 
@@ -66,7 +67,7 @@ export async function runInRounds<Result>(run: AgentRun<Result>): Promise<Result
   }
 
   try {
-    return await run.runAgent(input, options, continuation !== undefined)
+    return await checkingStreams(() => run.runAgent(input, options, continuation !== undefined))
   } catch (error) {
     const { state } = Object(error) as { state?: { history: AgentInputItem[] } }
     const name = nameOf(Object(error) as Cause)

@@ -24,7 +24,7 @@ const PACKAGES = {
   'ag-ui': [oldest('@ag-ui/core'), oldest('rxjs'), oldest('zod'), '@ag-ui/client@1.0.2'],
   'express-session': [oldest('express-session'), 'express@4'],
   langgraph: [oldest('@langchain/core'), oldest('@langchain/langgraph-checkpoint'), '@langchain/langgraph@1.5.0'],
-  'openai-agents': [oldest('@openai/agents-core'), 'zod@4'],
+  'openai-agents': [oldest('@openai/agents-core'), oldest('@openai/agents-openai'), 'zod@4'],
 }
 
 for (const [integration, packages] of Object.entries(PACKAGES)) {

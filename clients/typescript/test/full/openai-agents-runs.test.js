@@ -1,5 +1,9 @@
 // HoldfastSession.run, and the handlers of its page, with a tool that pays.
 import assert from 'node:assert/strict'
+import { copyFileSync, mkdtempDisposableSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { test } from 'node:test'
 
 import * as sdk from '@openai/agents-core'
@@ -9,6 +13,8 @@ import { Cluster, until } from '../lib/cluster.js'
 import { said } from '../lib/fake-agent.js'
 import { emptyClient, gate, recordInto, runTask } from '../lib/integrations.js'
 import { evaluate, excerptOf } from '../lib/page.js'
+import { PACKAGE } from '../lib/project.js'
+import { startProvider } from '../lib/provider.js'
 
 const cluster = await Cluster.start({ size: 1 })
 // The oldest versions of the SDK store nothing of a run that a guardrail or a signal ends, and have no compaction.
@@ -233,6 +239,49 @@ test('the bytes that a run writes grow in proportion to its results', async (t) 
     assert.equal((await rounds()).length, Math.max(0, count + 1 - 100))
   }
 })
+
+const USAGE = { usage: { prompt_tokens: 1, completion_tokens: 4, total_tokens: 5 } }
+const textChunk = (content, finish_reason) => ({ choices: [{ index: 0, delta: { content }, finish_reason }] })
+const FORMATS = {
+  esm: { load: (name) => import(name), extension: 'mjs', end: textChunk('', 'stop') },
+  cjs: { load: createRequire(import.meta.url), extension: 'cjs', end: { choices: [], ...USAGE } },
+}
+
+for (const [format, { load, extension, end }] of Object.entries(FORMATS)) {
+  test(`a stream that ends early fails the attempt, but only inside a run (${format})`, async (t) => {
+    const half = [{ choices: [] }, { ...textChunk('It is'), ...USAGE }]
+    const streams = [half, [...half, textChunk(' not safe.'), end], half]
+    const bodyOf = (chunks) => chunks.map((each) => `data: ${JSON.stringify(each)}\n\n`).join('')
+    const provider = await startProvider(t, () => (res) => res.end(bodyOf(streams.shift())))
+    const { Agent, Runner } = await load('@openai/agents-core')
+    const { OpenAIProvider } = await load('@openai/agents-openai')
+    const { HoldfastSession } = await load('holdfast-client/openai-agents')
+    const modelProvider = new OpenAIProvider({ baseURL: provider.url, apiKey: 'none', useResponses: false })
+    const runner = new Runner({ modelProvider, tracingDisabled: true })
+    async function runAgent(input, options) {
+      const result = await runner.run(new Agent({ name: 'a', model: 'mock' }), input, { ...options, stream: true })
+      await Array.fromAsync(result)
+      await result.completed
+      return result.finalOutput
+    }
+    const { ask, history } = await setUp()
+    const task = await ask(async (task) => [
+      await HoldfastSession.run(task, 'Safe?', runAgent, { runConfig: runner.config }),
+      await runAgent('Safe?'),
+    ])
+    const hint = 'cut-streams.ts needs the raw chunks among the events of OpenAIChatCompletionsModel.getStreamedResponse'
+    assert.deepEqual([task.result, typesOf(task)], [['It is not safe.', 'It is'], ['Error']], hint)
+    assert.deepEqual(await history(), ['message', 'message'])
+  })
+
+  test(`a run needs no provider's package (${format})`, async (t) => {
+    const folder = mkdtempDisposableSync(join(tmpdir(), 'holdfast-'))
+    t.after(() => folder.remove())
+    const copy = join(folder.path, `cut-streams.${extension}`)
+    copyFileSync(join(PACKAGE, `dist/${format}/openai-agents/cut-streams.js`), copy)
+    assert.equal(await (await load(copy)).checkingStreams(async () => 'done'), 'done')
+  })
+}
 
 test('bad arguments are refused with their names', async () => {
   const { ask } = await setUp()

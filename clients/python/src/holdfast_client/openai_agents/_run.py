@@ -13,6 +13,7 @@ from agents.run import CallModelData, ModelInputData
 from .. import AsyncTask, Release, Task, flag_outage
 from .._background.steps import STOPPED_TOOLS_S
 from ._continuation import Continuation, split_at_question
+from ._cut_streams import checks_streams
 from ._deferred import Deferred
 from ._rounds import Rounds
 
@@ -61,6 +62,7 @@ class AgentRun(RunHooks[Any]):
         added_before = len(history.added())
 
         async def run_and_store() -> T:
+            checks_streams.set(True)  # This task has its own copy of the context.
             try:
                 async with self._limit:
                     return await run(input=given, session=session, run_config=config, hooks=self)
