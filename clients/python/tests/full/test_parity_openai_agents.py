@@ -415,7 +415,7 @@ async def test_an_agent_behaves_as_it_does_alone(hf, row, variant):
     theirs = await alone(Subject(row, variant, is_interrupted=False))
     ours = await in_worker(Subject(row, variant, "retry" in variant), hf.as_async())
 
-    assert re.search(row.ends, theirs[0]), theirs[0]
+    assert re.search(row.ends, theirs[0]), "the row does not reach its feature"
     if row.has_secret:
         assert not [line for line in ours if line.startswith("history") and SECRET in line]
     if row.after_retry and "retry" in variant and row.differs_in in (None, variant):

@@ -173,7 +173,10 @@ const broken = () => Promise.reject(new Error('no such order'))
 const rejects = [{ name: 'rejects', run: async () => ({ behavior: { type: 'rejectContent', message: 'Hidden.' } }) }]
 
 function blocks(pattern, runInParallel = false) {
-  const execute = async ({ input, agentOutput }) => ({ tripwireTriggered: pattern.test(jsonOf(input ?? agentOutput)) })
+  const execute = async ({ input, agentOutput }) => ({
+    tripwireTriggered: pattern.test(jsonOf(input ?? agentOutput)),
+    outputInfo: null,
+  })
   return [{ name: 'blocks', runInParallel, execute }]
 }
 
@@ -307,7 +310,6 @@ const ROWS = {
   'input guardrail that reads results': {
     build: withAgent({ inputGuardrails: blocks(/paid[^?]*$/) }),
     afterRetry: /final|prompt [12]|history/,
-    differsIn: 'retry',
     usual: 'retry',
   },
   'output guardrail': {
