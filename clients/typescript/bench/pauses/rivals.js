@@ -25,20 +25,22 @@ async function connectToRedis() {
 
 async function connectToEtcd() {
   const { Etcd3 } = await import('etcd3')
+  const { ConsecutiveBreaker, circuitBreaker, handleAll } = await import('cockatiel')
   const backoff = { duration: 10, next: () => backoff }
   const tuned = {
     defaultCallOptions: ({ isStream }) => (isStream ? {} : { deadline: Date.now() + 200 }),
     grpcOptions: { 'grpc.keepalive_time_ms': 100, 'grpc.keepalive_timeout_ms': 200 },
-    faultHandling: { watchBackoff: backoff },
   }
-  const connect = () => new Etcd3({ hosts, ...(isTuned && tuned) })
+  // Without this, a watch can reconnect to the frozen host, and then waits forever.
+  const host = () => circuitBreaker(handleAll, { halfOpenAfter: 5000, breaker: new ConsecutiveBreaker(1) })
+  const connect = (faultHandling) => new Etcd3({ hosts, ...(isTuned && { ...tuned, faultHandling }) })
   const writer = connect()
   return {
     write: () => writer.put('key').value('1').exec(),
     async subscribe(onStep) {
       const { random } = Math
       Math.random = () => 0.999 // The client chooses a host at random, and the watch must use the one that fails.
-      const watcher = await connect().watch().key('key').create()
+      const watcher = await connect({ host, watchBackoff: backoff }).watch().key('key').create()
       Math.random = random
       watcher.on('put', onStep)
     },
