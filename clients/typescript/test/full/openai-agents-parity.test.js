@@ -228,7 +228,7 @@ const ROWS = {
   MCP: { build: withAgent({ mcpServers: [FILES] }), responses: [call('read'), 'One.'], isRecent: true },
   'text beside calls': { responses: [['Wait.', LOOK, call('look', 2), 'Soon.'], 'One.'] },
   'reused call id': { responses: [LOOK, LOOK, 'One.'] },
-  'invalid arguments': { responses: [{ ...LOOK, arguments: '{' }, 'One.'] },
+  'invalid arguments': { responses: [{ ...LOOK, arguments: '{' }, 'One.'], isRecent: true },
   'unknown tool': { config: { toolNotFoundBehavior: 'return_error_to_model' }, responses: USES, isRecent: true },
   'tool error': { build: withTool(broken), responses: USES },
   'tool error function': { build: withTool(broken, { errorFunction: () => 'Sorry.' }), responses: USES },
