@@ -33,8 +33,8 @@ for (const text of phase === 'begin' ? TEXTS.slice(0, -1) : TEXTS.slice(-1)) {
   await chat.invoke({ messages: [text] }, configOf('trimmed'))
 }
 const worker = hf.worker(id, async (task) => {
-  await order.invoke(...(await saver.prepare(task, { messages: ['buy'] }, configOf('paused'))))
-  if (phase === 'begin') process.exit(0)
+  const run = order.invoke(...(await saver.prepare(task, { messages: ['buy'] }, configOf('paused'))))
+  await run.finally(() => phase === 'begin' && process.exit(0)) // After 0.9.0, the breakpoint throws.
 })
 if (phase === 'begin') await hf.tasks.create({ agent_id: id, id })
 assert.match((await hf.tasks.wait(id)).error.message, /would pass the breakpoint/)

@@ -41,9 +41,11 @@ def pay(_):
 
 def buy(task):
     arguments = saver.prepare(task, {"messages": ["buy"]}, config_of("paused"))
-    graph_of(plan, pay, interrupt_after=["plan"]).invoke(*arguments, durability="sync")
-    if phase == "begin":
-        os._exit(0)
+    try:
+        graph_of(plan, pay, interrupt_after=["plan"]).invoke(*arguments, durability="sync")
+    finally:  # After 0.9.0, the breakpoint raises an exception.
+        if phase == "begin":
+            os._exit(0)
 
 
 chat = graph_of(trim)

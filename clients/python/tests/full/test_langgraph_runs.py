@@ -104,19 +104,31 @@ def test_only_an_approval_passes_a_breakpoint(graphs, breakpoint, node, mode):
         given = Command(resume="This one.", update={"messages": ["Chosen."]})
 
     asking = graphs.run(graph, given, fails_once=True, **options)
-    assert (asking.attempt, "pay" in graphs.starts) == (2, False)
     if breakpoint == "interrupt_after":
-        assert (asking.status, "interrupt()" in asking.error.message) == ("failed", True)
+        assert (asking.status, asking.attempt) == ("failed", 1)
+        assert "interrupt(), or interrupt_before" in asking.error.message
+        graphs.hf.tasks.retry(asking.id)
+        retried = run_task(graphs.hf, graphs.handler(graph, given, **options), id=asking.id)
+        assert "would pass the breakpoint" in retried.error.message
     else:
-        assert asking.status == "succeeded"
+        assert (asking.status, asking.attempt) == ("succeeded", 2)
+    assert "pay" not in graphs.starts
 
     approval = graphs.run(graph, None, **options)
     assert (approval.status, graphs.starts[-2:]) == ("succeeded", ["pay", "pay"])
 
 
 @pytest.mark.parametrize(("breakpoint", "node"), BREAKPOINTS)
-def test_a_handler_may_approve_by_itself(graphs, breakpoint, node):
+def test_outside_a_task_a_breakpoint_stops_the_graph_until_its_approval(hf, breakpoint, node):
+    graphs = Graphs(hf, is_async=False)
     graph = graphs.build({"plan": nothing, "pay": nothing}, **{breakpoint: [node]})
+    for given, starts in (QUESTION, ["plan"]), (None, ["plan", "pay"]):
+        graph.invoke(given, thread_of("chat"))
+        assert graphs.starts == starts
+
+
+def test_a_handler_may_approve_interrupt_before_by_itself(graphs):
+    graph = graphs.build({"plan": nothing, "pay": nothing}, interrupt_before=["pay"])
     graphs.run(graph, QUESTION, None)
     assert graphs.starts == ["plan", "pay"]
 
@@ -124,11 +136,12 @@ def test_a_handler_may_approve_by_itself(graphs, breakpoint, node):
 @pytest.mark.parametrize(
     "options", [{"interrupt_before": ["plan", "pay"]}, {"interrupt_after": ["look", "plan"]}]
 )
-def test_the_retry_of_an_approval_does_not_pass_the_next_breakpoint_of_a_subgraph(graphs, options):
+def test_each_breakpoint_of_a_subgraph_fails_its_task(graphs, options):
     nodes = dict.fromkeys(["look", "plan", "pay"], nothing)
     graph = graphs.build({"inner": graphs.build(nodes, checkpointer=None, **options)})
-    graphs.run(graph, QUESTION)
-    graphs.run(graph, None, fails_once=True)
+    for given in QUESTION, None:
+        task = graphs.run(graph, given)
+        assert ("one in a subgraph" in task.error.message, task.attempt) == (True, 1)
     assert graphs.starts == ["look", "plan"]
 
 

@@ -53,6 +53,10 @@ export class Breakpoints {
         this.#seen.add(this.key)
         if (status === 'interrupt_before') return
         await this.task.client.items.put(this.key, checkpointId, { user_id: this.user_id })
+        // The checkpoint is stored before this event, so a crash between the two would leave no marker.
+        const problem = 'a crash could pass a breakpoint of interruptAfter, or one in a subgraph'
+        const remedy = 'ask for approvals with interrupt(), or with interruptBefore in the root graph'
+        throw new Fail(`${problem}: ${remedy}`, { retry: false })
       },
     }
   }

@@ -52,32 +52,49 @@ for (const [breakpoint, node, status] of [
       const input = isCommand ? new Command({ resume: 'This one.', update: { messages: ['Chosen.'] } }) : QUESTION
 
       const asking = await runTask(hf, {}, (task) => invoke(graph, task, input, more).then(() => failOnce(task)))
-      assert.deepEqual([asking.status, asking.attempt, starts.includes('pay')], [status, 2, false])
-      if (status === 'failed') assert.match(asking.error.message, /interrupt\(\)/)
+      assert.deepEqual([asking.status, asking.attempt], [status, status === 'failed' ? 1 : 2])
+      if (status === 'failed') {
+        assert.match(asking.error.message, /a crash could pass.*interrupt\(\).*interruptBefore/)
+        await hf.tasks.retry(asking.id)
+        const retried = await runTask(hf, { id: asking.id }, (task) => invoke(graph, task, input, more))
+        assert.match(retried.error.message, /would pass the breakpoint/)
+      }
+      assert(!starts.includes('pay'))
 
       const approval = await runTask(hf, {}, (task) => invoke(graph, task, null, more).then(nothing))
       assert.deepEqual([approval.status, starts.slice(-2)], ['succeeded', ['pay', 'pay']])
     })
   }
 
-  test(`a handler may approve ${breakpoint} by itself`, async () => {
-    const { hf, saver, starts, graphOf, invoke } = await setUp()
+  test(`outside a task, ${breakpoint} stops the graph until its approval`, async () => {
+    const { saver, starts, graphOf } = await setUp()
     const graph = graphOf({ plan: nothing, pay: nothing }, { checkpointer: saver, [breakpoint]: [node] })
-    await runTask(hf, {}, async (task) => {
-      for (const input of [QUESTION, null]) await invoke(graph, task, input)
-    })
+    await graph.invoke(QUESTION, THREAD)
+    assert.deepEqual(starts, ['plan'])
+    await graph.invoke(null, THREAD)
     assert.deepEqual(starts, ['plan', 'pay'])
   })
 
-  test(`the retry of an approval does not pass the next ${breakpoint} of a subgraph`, async () => {
+  test(`each ${breakpoint} of a subgraph fails its task`, async () => {
     const { hf, starts, graphOf, invoke } = await setUp()
     const nodes = breakpoint === 'interruptBefore' ? ['plan', 'pay'] : ['look', 'plan']
     const graph = graphOf({ inner: graphOf({ look: nothing, plan: nothing, pay: nothing }, { [breakpoint]: nodes }) })
-    await runTask(hf, {}, (task) => invoke(graph, task, QUESTION).then(nothing))
-    await runTask(hf, {}, (task) => invoke(graph, task, null).then(() => failOnce(task)))
+    for (const input of [QUESTION, null]) {
+      const { error, attempt } = await runTask(hf, {}, (task) => invoke(graph, task, input))
+      assert.deepEqual([/one in a subgraph/.test(error.message), attempt], [true, 1])
+    }
     assert.deepEqual(starts, ['look', 'plan'])
   })
 }
+
+test('a handler may approve interruptBefore by itself', async () => {
+  const { hf, saver, starts, graphOf, invoke } = await setUp()
+  const graph = graphOf({ plan: nothing, pay: nothing }, { checkpointer: saver, interruptBefore: ['pay'] })
+  await runTask(hf, {}, async (task) => {
+    for (const input of [QUESTION, null]) await invoke(graph, task, input)
+  })
+  assert.deepEqual(starts, ['plan', 'pay'])
+})
 
 test('a retry continues a subgraph, and keeps the callbacks of the graph and the config', async () => {
   const { hf, starts, graphOf, invoke } = await setUp()

@@ -53,3 +53,7 @@ class Breakpoints(GraphCallbackHandler):
         self._seen.add(self._key)
         if event.status != "interrupt_before":
             self._items.put(self._key, event.checkpoint_id, user_id=self._user_id)
+            # The checkpoint is stored before this event, so a crash in between leaves no marker.
+            problem = "a crash could pass a breakpoint of interrupt_after, or one in a subgraph"
+            remedy = "ask for approvals with interrupt(), or interrupt_before in the root graph"
+            raise Fail(f"{problem}: {remedy}", retry=False)
