@@ -10,6 +10,8 @@ from langchain.agents.middleware import after_model
 from langchain.tools import ToolRuntime
 from langchain_core.language_models import FakeListChatModel
 from langchain_core.messages import AIMessage, RemoveMessage, ToolMessage
+from langchain_core.runnables import RunnableLambda
+from langchain_core.tools import StructuredTool
 from langgraph.checkpoint.memory import InMemorySaver
 from langgraph.config import get_stream_writer
 from langgraph.graph import START, MessagesState, StateGraph
@@ -19,7 +21,7 @@ from langgraph.types import Command, Send, interrupt
 
 from chat_lib import Assistant, Call, Chat, count_events_read
 from cluster import erase, until
-from holdfast_client import Release
+from holdfast_client import Fail, Release
 from holdfast_client.ai import chat_thread_id
 from holdfast_client.ai._calls import INTERRUPTED
 from holdfast_client.langgraph import HoldfastSaver, answer_chat
@@ -338,8 +340,8 @@ def test_a_retry_can_ask_for_the_approval_of_a_call_that_the_stop_has_closed(hf,
     assert chat.last() == ["pay output-available", "look output-available", "Half and look pay"]
 
 
-def test_a_failure_keeps_the_text_that_has_reached_the_state(hf):
-    errors = [ValueError()] * 3
+def test_a_failure_omits_the_last_text_until_a_retry_succeeds(hf):
+    errors = [ValueError()] * 6
 
     def flaky(state):
         if errors:
@@ -349,9 +351,61 @@ def test_a_failure_keeps_the_text_that_has_reached_the_state(hf):
     with chatting(hf, graph := graph_of(hf, say, flaky)) as chat:
         chat.send("go")
         chat.wait("failed")
-        assert chat.last() == ["Done"]
+        assert "Done" not in str(chat.messages())
+        chat.retry("failed")
+        assert "Done" not in str(chat.messages())
         chat.retry()
     assert (chat.last(), texts_in(graph)) == (["Done", "Again"], ["go", "Done", "Again"])
+
+
+def test_a_refused_text_is_omitted_but_the_calls_before_it_stay(hf, assistant):
+    refusals = [Fail("withheld", retry=False)] * 2
+
+    @after_model
+    def moderate(state, _):
+        if refusals and not state["messages"][-1].tool_calls:
+            raise refusals.pop()
+
+    with chatting(hf, assistant.graph(moderate)) as chat:
+        chat.send("look")
+        chat.wait("failed")
+        assert chat.last() == ["look output-available"]
+        chat.retry("failed")
+        assert chat.last() == ["look output-available"]
+        chat.retry()
+        assert chat.last() == ["look output-available", "Half and look"]
+    assert chat.messages()[-1]["metadata"]["langgraph"]["omitted"] == []
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_the_tokens_of_a_tools_own_model_are_neither_shown_nor_stored(hf, assistant, is_async):
+    chain = RunnableLambda(str) | FakeListChatModel(responses=["§§"])
+
+    def assess() -> str:
+        """A tool."""
+        chain.invoke("?")
+        return "assessed"
+
+    async def aassess() -> str:
+        await chain.ainvoke("?")
+        return "assessed"
+
+    def plan(state):
+        return {"messages": [AIMessage("", tool_calls=[{"id": "c", "name": "assess", "args": {}}])]}
+
+    tools = ToolNode([StructuredTool.from_function(assess, aassess if is_async else None)])
+
+    async def run_tools(state):
+        await tools.ainvoke(state)
+        await FakeListChatModel(responses=["¶"]).ainvoke("?")  # The call is still open.
+        await assistant.reach("tools")
+
+    assistant.hold("tools")
+    with chatting(hf, graph_of(hf, plan, run_tools)) as chat:
+        chat.send("go")
+        assert "§" not in str(chat.drafts(lambda drafts: "¶" in str(drafts)))
+        chat.stop()
+    assert "§" not in str(chat.messages())
 
 
 def test_tokens_and_custom_data_are_only_a_preview(hf, assistant):

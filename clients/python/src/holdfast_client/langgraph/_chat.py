@@ -7,6 +7,7 @@ from typing import Any
 
 from langchain_core.messages import AIMessageChunk, ToolMessage
 from langchain_core.runnables import RunnableConfig
+from langchain_core.runnables.config import merge_configs
 from langgraph.channels import LastValue
 from langgraph.pregel import Pregel
 
@@ -21,6 +22,7 @@ from ..ai._values import Json, Message
 from ._chat_approvals import request_chunks
 from ._chat_messages import data_chunk, messages_in, open_calls_in
 from ._chat_start import ChatThread, mark_of
+from ._chat_tools import ToolModels
 from ._chat_transcript import Transcript
 from ._config import configurable_of
 from ._saver import HoldfastSaver
@@ -63,19 +65,22 @@ class _Chat:
     def message(self, turn: Turn, ending: Ending) -> Message:
         if self._transcript is None:
             return turn.base
-        return self._transcript.message(with_previews=ending == "stopped")
+        return self._transcript.message(ending)
 
     async def run(self, turn: Turn) -> None:
         start = await self._thread.start_of(turn, self._input)
         given, config = await self._thread.prepare(start)
         self._transcript = transcript = Transcript(turn, start)
-        is_finished = False
+        is_finished, tool_models = False, ToolModels()
+        merged = merge_configs({"callbacks": config["callbacks"]}, {"callbacks": [tool_models]})
+        config["callbacks"] = merged["callbacks"]
         events: Any = self._graph.astream(given, config, **self._options, **STREAMING)
         async with aclosing(events):
             async for namespace, mode, data in events:
                 if mode == "messages":
                     if isinstance(data[0], AIMessageChunk):
-                        transcript.preview_tokens(data[0])
+                        if data[0].id not in tool_models.message_ids:
+                            transcript.preview_tokens(data[0])
                     elif isinstance(data[0], ToolMessage) and not namespace:
                         transcript.preview_result(data[0])
                 elif mode == "custom":

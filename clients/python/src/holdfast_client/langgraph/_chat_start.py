@@ -35,6 +35,8 @@ EXPIRED = "the approval request has expired"
 class Mark:
     checkpoint_id: str
     parts: int
+    omitted: Sequence[str]
+    """The ids of the checkpoint's messages that a failed answer lacks, and that a retry shows."""
 
     def as_metadata(self) -> Json:
         return {"langgraph": vars(self)}
@@ -44,7 +46,9 @@ def mark_of(message: Message) -> Mark | None:
     """A page can write the metadata of a question, but not that of an answer."""
     mark = member_of(message, "metadata", "langgraph") if message.get("role") == "assistant" else {}
     id, parts = member_of(mark, "checkpoint_id"), member_of(mark, "parts")
-    return Mark(id, parts) if id and isinstance(id, str) and isinstance(parts, int) else None
+    if not (id and isinstance(id, str) and isinstance(parts, int)):
+        return None
+    return Mark(id, parts, member_of(mark, "omitted") or [])
 
 
 @dataclass(frozen=True)
@@ -116,7 +120,8 @@ class ChatThread:
             old, resume = messages_in(state.values), answers_in(turn.base)
             config = self._config_for(state, newest)
             open_calls = open_calls_in([*old.values()])
-            return Start(Command(resume=resume), config, {*old}, open_calls=open_calls)
+            known = old.keys() - marks[-1][1].omitted
+            return Start(Command(resume=resume), config, known, open_calls=open_calls)
         index, mark = marks[-1]
         return await self._after_mark(messages[index:], mark, state, newest, input)
 

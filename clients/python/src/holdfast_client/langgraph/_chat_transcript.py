@@ -5,12 +5,12 @@ of a router, for example. If that differs from what the page has shown, the page
 """
 
 from collections.abc import Iterable, Iterator
-from itertools import pairwise
+from itertools import pairwise, takewhile
 
 from langchain_core.messages import AIMessage, AIMessageChunk, BaseMessage, ToolMessage
 
 from ..ai._answer.assembler import Chunk, assemble
-from ..ai._answer.attempt import Turn
+from ..ai._answer.attempt import Ending, Turn
 from ..ai._calls import approval_of, calls_by_id
 from ..ai._values import Json, Message
 from ._chat_approvals import answered_chunks, held_call_chunks, without_held_calls
@@ -105,8 +105,12 @@ class Transcript:
         """Forgets a text that a node has removed, unless it has trimmed the history up to there."""
         for id, before in self._before.items():
             is_removed = id not in messages and before in messages
-            if is_removed and not any("toolCallId" in chunk for chunk in self._settled[id][1]):
+            if is_removed and self._is_only_text(id):
                 del self._settled[id]
+
+    def _is_only_text(self, id: str) -> bool:
+        """Whether the settled message has neither a tool call nor a result."""
+        return not any("toolCallId" in chunk for chunk in self._settled[id][1])
 
     def _settle_message(self, id: str, message: BaseMessage) -> None:
         version, old = _version_of(message), self._settled.get(id)
@@ -160,24 +164,28 @@ class Transcript:
     def has_call(self, call_id: str) -> bool:
         return call_id in self._is_denied
 
-    def _settled_chunks(self) -> Iterator[Chunk]:
+    def _settled_chunks(self, omitted: set[str]) -> Iterator[Chunk]:
         calls = {*calls_by_id(self._turn.base)}
-        settled = (chunk for _, chunks in self._settled.values() for chunk in chunks)
+        kept = (chunks for id, (_, chunks) in self._settled.items() if id not in omitted)
+        settled = (chunk for chunks in kept for chunk in chunks)
         for chunk in *self._opening, *settled, *self._results.values(), *self._requests:
             if "toolName" in chunk:
                 calls.add(chunk["toolCallId"])
             if "toolCallId" not in chunk or chunk["toolCallId"] in calls:  # A node can remove one.
                 yield chunk
 
-    def message(self, with_previews: bool) -> Message:
-        message = assemble(self._turn.base, self._settled_chunks())
+    def message(self, ending: Ending) -> Message:
+        # The node that has failed may have refused the text after the last tool call.
+        last_texts = takewhile(self._is_only_text, reversed(self._settled))
+        omitted = [*last_texts] if ending == "failed" else []
+        message = assemble(self._turn.base, self._settled_chunks({*omitted}))
         if self._requests:
             message = without_held_calls(message)
         chunks: list[Chunk] = []
         if self._checkpoint_id is not None:
-            mark = Mark(self._checkpoint_id, len(message["parts"]))
+            mark = Mark(self._checkpoint_id, len(message["parts"]), omitted)
             chunks.append({"type": "message-metadata", "messageMetadata": mark.as_metadata()})
-        for preview in self._previews.values() if with_previews else ():
+        for preview in self._previews.values() if ending == "stopped" else ():
             chunks.append(STEP)
             for kind, text in preview.texts().items():
                 chunks += _text_chunks(kind, f"{kind}-{preview.id}", text)
