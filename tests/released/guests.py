@@ -38,11 +38,11 @@ assert len(graph.invoke({"messages": ["Hi"]}, config)["messages"]) == 2 * turns
 
 chat_id = f"{prefix}-graph-chat"
 question = {"id": new_id(), "role": "user", "parts": [{"type": "text", "text": "Hi"}]}
-with working(hf, answer):
+with working(hf, answer, prefix):
     (hf.sessions.put if is_guest else hf.sessions.patch)(chat_id, user_id=user_id)
     hf.sessions.append(chat_id, [{"type": "message", "data": question}])
     fields = {"session_id": chat_id, "user_id": user_id, "max_attempts": 1}
-    task = ended(hf, hf.tasks.create("a", payload={"message_id": question["id"]}, **fields).id)
+    task = ended(hf, hf.tasks.create(prefix, payload={"message_id": question["id"]}, **fields).id)
 assert task.error is None, task.error
 text = hf.sessions.events(chat_id).to_list()[-1].data["parts"][-1]["text"]
 assert text.startswith(f"{turns} "), text[:10]
