@@ -10,13 +10,16 @@ from contextlib import suppress
 
 import pytest
 from langchain_core.callbacks import BaseCallbackHandler
+from langchain_core.language_models import FakeListChatModel
+from langchain_core.tools import tool
+from langgraph import func
 from langgraph.config import get_store
 from langgraph.graph import START, MessagesState, StateGraph
 from langgraph.store.memory import InMemoryStore
-from langgraph.types import Command, interrupt
+from langgraph.types import Command, RetryPolicy, interrupt
 
 from cluster import until
-from holdfast_client.langgraph import HoldfastSaver
+from holdfast_client.langgraph import HoldfastSaver, _nodes
 from langgraph_lib import run_task, thread_of
 
 QUESTION = {"messages": ["Pay."]}
@@ -223,3 +226,171 @@ def test_a_node_whose_result_is_being_stored_at_a_stop_is_not_repeated_by_a_manu
     assert run_task(hf, handler, id="t").status == "cancelled"
     hf.tasks.retry("t")
     assert (run_task(hf, handler, id="t").status, graphs.starts.count("pay")) == ("succeeded", 1)
+
+
+NODES_CHANGED = "Nodes no longer recognizes LangGraph's nodes by `langgraph_checkpoint_ns`"
+
+
+@pytest.mark.parametrize("form", ["nodes", "subgraph", "tasks"])
+def test_a_node_that_fails_lets_its_sibling_finish(graphs, form):
+    errors = []
+
+    class Watch(BaseCallbackHandler):
+        run_inline = True
+
+        def on_chain_error(self, error, **_):
+            errors.append(error)
+
+    def pay():
+        until(lambda: errors)
+        graphs.hf.tasks.wait("t", wait_ms=200)  # Time for LangGraph to cancel this node.
+
+    def look():
+        until(lambda: "pay" in graphs.starts)
+        assert errors, "the first lookup fails"
+
+    nodes = dict([graphs.node("pay", pay), graphs.node("look", look)])
+    builder = StateGraph(MessagesState)
+    for name, node in nodes.items():
+        builder.add_node(name, node).add_edge(START, name)
+    graph = builder.compile(checkpointer=graphs.saver)
+    if form == "subgraph":
+        graph = graphs.build({"inner": builder.compile()})
+    elif form == "tasks":
+
+        def call(state):
+            futures = [func.task(node, name=name)(state) for name, node in nodes.items()]
+            return [each.result() for each in futures]
+
+        async def acall(state):
+            tasks = (func.task(node, name=name)(state) for name, node in nodes.items())
+            return await asyncio.gather(*tasks)
+
+        graph = func.entrypoint(graphs.saver)(acall if graphs.is_async else call)
+    handler = graphs.handler(graph.with_config(callbacks=[Watch()]), QUESTION)
+    assert run_task(graphs.hf, handler, id="t").status == "succeeded"
+    assert sorted(graphs.starts) == ["look", "look", "pay"], NODES_CHANGED
+
+
+def test_a_sibling_can_wait_for_the_retry_of_a_node_that_has_failed(hf, monkeypatch):
+    monkeypatch.setattr(_nodes, "SIBLINGS_S", 0.1)
+    graphs, is_ready = Graphs(hf, is_async=True), threading.Event()
+
+    def produce():
+        until(lambda: "consume" in graphs.starts)
+        assert graphs.starts.count("produce") == 2, "the first try fails"
+        is_ready.set()
+
+    retry = RetryPolicy(initial_interval=0, jitter=False, retry_on=AssertionError)
+    builder = StateGraph(MessagesState).add_node(
+        *graphs.node("produce", produce), retry_policy=retry
+    )
+    builder.add_node(*graphs.node("consume", lambda: until(is_ready.is_set)))
+    builder.add_edge(START, "produce").add_edge(START, "consume")
+    task = graphs.run(builder.compile(checkpointer=graphs.saver), QUESTION)
+    assert (task.status, task.attempt) == ("succeeded", 1)
+
+
+class Stopped:
+    """Runs a graph of async nodes in a task, which the graph's own code cancels once."""
+
+    def __init__(self, hf):
+        self.hf, self.graphs, self.events, self._tasks = hf, Graphs(hf, is_async=True), [], []
+        self.model = FakeListChatModel(responses=["Done."])
+
+    async def stop(self):
+        if len(self._tasks) == 1:
+            await self.hf.as_async().tasks.cancel("t")
+            await asyncio.to_thread(until, lambda: self._tasks[0].stop_reason)
+
+    async def hang(self):
+        if len(self._tasks) == 1:
+            await asyncio.Event().wait()
+
+    def tool(self, name, *work):
+        async def run():
+            self.events.append(name)
+            for each in work:
+                await each()
+
+        return lambda: tool(name, description="A tool.")(run).ainvoke({})
+
+    def run(self, *nodes, is_parallel=False):
+        """Each node is a list of async functions. Returns the events before and after a retry."""
+        builder = StateGraph(MessagesState)
+        for i, work in enumerate(nodes):
+
+            async def node(_, work=work):
+                for each in work:
+                    await each()
+                return {"messages": ["done"]}
+
+            builder.add_node(f"n{i}", node).add_edge(
+                f"n{i - 1}" if i and not is_parallel else START, f"n{i}"
+            )
+        handle = self.graphs.handler(builder.compile(checkpointer=self.graphs.saver), QUESTION)
+
+        async def handler(task):
+            self._tasks.append(task)
+            await handle(task)
+            await self.hang()  # The stop must also reach a handler whose graph has ended.
+
+        assert run_task(self.hf, handler, id="t").status == "cancelled"
+        before, self.events = self.events, []
+        self.hf.tasks.retry("t")
+        assert run_task(self.hf, handler, id="t").status == "succeeded"
+        return before, self.events
+
+    async def think(self):
+        await self.model.ainvoke("?")
+        self.events.append("model")
+
+
+@pytest.fixture
+def stopped(hf, monkeypatch):
+    monkeypatch.setattr(_nodes, "STOPPED_TOOLS_S", 3600)  # A stop that waits for it fails the test.
+    return Stopped(hf)
+
+
+def test_a_stop_lets_a_tool_finish_and_begins_no_other_work(stopped):
+    pay = stopped.tool("pay", stopped.stop, stopped.think)
+    assert stopped.run([pay], [stopped.tool("ship")]) == (["pay", "model"], ["ship"]), NODES_CHANGED
+
+
+def test_a_stop_reaches_the_handler_after_the_last_tool(stopped):
+    assert stopped.run([stopped.tool("pay", stopped.stop)]) == (["pay"], [])
+
+
+def test_a_stop_waits_for_a_tool_but_not_for_the_node_beside_it(stopped):
+    pay = stopped.tool("pay", stopped.stop)
+    assert stopped.run([pay], [stopped.hang], is_parallel=True) == (["pay"], [])
+
+
+@pytest.mark.parametrize("later", ["ship", "model"])
+def test_after_a_stop_a_node_begins_no_further_tool_or_model_call(stopped, later):
+    work = stopped.think if later == "model" else stopped.tool(later)
+    assert stopped.run([stopped.tool("pay", stopped.stop), work]) == (["pay"], ["pay", later])
+
+
+def test_a_stop_does_not_wait_for_a_node_that_has_gone_on_to_its_model(stopped):
+    work = [stopped.tool("look"), stopped.think, stopped.stop, stopped.hang]
+    assert stopped.run(work) == (["look", "model"], ["look", "model"])
+
+
+def test_a_stop_abandons_a_tool_after_its_limit(stopped, monkeypatch):
+    monkeypatch.setattr(_nodes, "STOPPED_TOOLS_S", 0.1)
+    assert stopped.run([stopped.tool("pay", stopped.stop, stopped.hang)]) == (["pay"], ["pay"])
+
+
+def test_a_stop_ends_the_graph_of_a_sync_handler_before_its_next_step(hf):
+    graphs, tasks = Graphs(hf, is_async=False), []
+
+    def pay():
+        hf.tasks.cancel("t")
+        until(lambda: tasks[0].stop_reason)
+
+    handle = graphs.handler(graphs.build({"pay": pay, "ship": nothing}), QUESTION)
+    task = run_task(hf, lambda task: (tasks.append(task), handle(task))[1], id="t")
+    assert (task.status, graphs.starts) == ("cancelled", ["pay"])
+    hf.tasks.retry("t")
+    assert (run_task(hf, handle, id="t").status, graphs.starts) == ("succeeded", ["pay", "ship"])

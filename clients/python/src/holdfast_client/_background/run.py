@@ -18,6 +18,7 @@ from .._operation import Operation, transaction_of, write
 from .._outages import outage_of
 from .._rows import TaskError, TaskRow
 from .._time import Backoff, now
+from . import thread
 from .caller import Caller
 from .child_rows import DEEPEST_RESULT, EFFECTS_KEPT
 from .draft import DraftWriter
@@ -59,6 +60,9 @@ class Run:
         self.stop_reason: StopReason | None = None
         self.interrupt: Callable[[], object] | None = None
         """A callback that cancels the handler. None unless an async handler has started."""
+        self._stop_delays: dict[object, float] = {}
+        self.is_stop_delayed = False
+        """True while a cancellation waits for work that has called delay_stop()."""
         self.has_returned = False
         self.on_overdue: Callable[[Run], None]
         """Set by the dispatcher. Sends the outcome without waiting any longer for the handler."""
@@ -136,9 +140,32 @@ class Run:
                 self.stop_reason = reason
                 self.stopping.set()
                 if self.interrupt is not None and reason != "ended":
-                    self.interrupt()
+                    if delay_s := max(self._stop_delays.values(), default=0):
+                        self.is_stop_delayed = True
+                        thread.soon(thread.get_loop().call_later, delay_s, self._end_delay)
+                    else:
+                        self.interrupt()
+            if self.is_abandoned:
+                self._end_delay()
             if self.steps is not None:
                 self.steps.on_stop()
+
+    def delay_stop(self, work: object, most_s: float) -> None:
+        """Until allow_stop(), a cancellation reaches an async handler up to `most_s` later."""
+        with self.mutex:
+            self._stop_delays[work] = most_s
+
+    def allow_stop(self, work: object) -> None:
+        with self.mutex:
+            self._stop_delays.pop(work, None)
+            if not self._stop_delays:
+                self._end_delay()
+
+    def _end_delay(self) -> None:
+        with self.mutex:
+            if self.is_stop_delayed and self.interrupt is not None and not self.has_returned:
+                self.interrupt()
+            self.is_stop_delayed = False
 
     @property
     def is_interrupted(self) -> bool:

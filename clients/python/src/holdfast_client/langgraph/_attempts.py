@@ -15,6 +15,7 @@ from langgraph.checkpoint.serde.types import INTERRUPT, RESUME
 from .. import AsyncTask, Task
 from ._breakpoints import Breakpoints
 from ._layout import Answer, RunRecord, ThreadKeys, WritesRecord
+from ._nodes import Nodes
 from ._plans import Write
 from ._requests import Row
 
@@ -49,6 +50,7 @@ class Attempt:
         self.unstored = [Write(keys.run(writer), run), Write(keys.last_run, {"writer": writer})]
         self.base = run["base"]
         self.breakpoints = Breakpoints(task, user_id, keys.breakpoint(writer))
+        self.nodes = Nodes(task._run)
         self.answers: dict[str, Answer] = {}  # This run's answers, by LangGraph's task id.
         self._keys = keys
         self._open, self._answered = set(run["open"]), set(run["answered"])

@@ -16,7 +16,6 @@ from .._background.step import enclosing_step
 from ._attempts import NO_TASK, Attempt, interrupt_ids, is_interrupt_id
 from ._cache import Cache
 from ._config import ATTEMPT, Place, configurable_of, place_of, user_of
-from ._drain import Drain
 from ._endings import EndingCheck
 from ._layout import RunRecord, ThreadKeys, last_segment_of
 from ._owners import follow_session, read_own
@@ -119,9 +118,7 @@ def _config_of(task: Task | AsyncTask, attempt: Attempt, given: RunnableConfig) 
     configurable = {**configurable_of(given), ATTEMPT: attempt}
     if configurable.get("user_id") is None and task.user_id is not None:
         configurable["user_id"] = task.user_id
-    own: list[BaseCallbackHandler] = [attempt.breakpoints, EndingCheck()]
-    if enclosing_step(task._run) is None:  # Inside a step, the graph's stop would fail the step.
-        own.append(Drain(task._run))
+    own: list[BaseCallbackHandler] = [attempt.nodes, attempt.breakpoints, EndingCheck()]
     merged = merge_configs({"callbacks": given.get("callbacks")}, {"callbacks": own})
     return {**given, "callbacks": merged["callbacks"], "configurable": configurable}
 

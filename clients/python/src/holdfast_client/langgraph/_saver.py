@@ -141,7 +141,7 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
         task_id: str,
         task_path: str = "",
     ) -> None:
-        self._run(config, self._writer(config).put_writes(writes, task_id, task_path))
+        self._run(config, self._store_writes(config, writes, task_id, task_path))
 
     async def aput_writes(
         self,
@@ -150,7 +150,7 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
         task_id: str,
         task_path: str = "",
     ) -> None:
-        await self._arun(config, self._writer(config).put_writes(writes, task_id, task_path))
+        await self._arun(config, self._store_writes(config, writes, task_id, task_path))
 
     def get_delta_channel_history(
         self, *, config: RunnableConfig, channels: Sequence[str]
@@ -223,6 +223,13 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
 
     def _writer(self, config: RunnableConfig) -> Writer:
         return Writer(self.serde, self._cache, config)
+
+    def _store_writes(
+        self, config: RunnableConfig, writes: Sequence[tuple[str, Any]], task_id: str, path: str
+    ) -> Plan[None]:
+        yield from self._writer(config).put_writes(writes, task_id, path)
+        if attempt := attempt_of(config):
+            attempt.nodes.on_stored(task_id)
 
     def _history(
         self, config: RunnableConfig, channels: Sequence[str]
