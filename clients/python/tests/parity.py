@@ -65,6 +65,8 @@ class Row:
     refusal: str | None = None
     """If set, the task must fail with a message that matches."""
     variants: Sequence = tuple(VARIANTS)
+    release_at: int | None = None
+    """If set, the worker's run ends once at the response with this index, in every variant."""
 
 
 def tool(function):
@@ -87,7 +89,8 @@ class Subject:
         *first, last = row.responses
         first += [] if variant == "plain" else [Call("pay", id="paying")]
         self._responses = [*first, last, *row.later]
-        self._release_at = len(first) if variant == "replay" and hf else None
+        release_at = row.release_at or (len(first) if variant == "replay" else None)
+        self._release_at = release_at if hf else None
 
     def respond(self, prompt):
         """The mock model passes its prompt as a list of lines, and gets a list of parts."""

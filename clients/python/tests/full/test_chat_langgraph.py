@@ -453,3 +453,20 @@ def test_an_image_of_the_model_is_a_file(hf):
         chat.ask("go")
     file = {"type": "file", "mediaType": "image/png", "url": "data:image/png;base64,AAAA"}
     assert chat.messages()[-1]["parts"][1:] == [file]
+
+
+def test_a_retry_shows_a_response_whose_calls_had_not_begun_at_the_failure(hf, assistant):
+    refusals = [Fail("withheld", retry=False)]
+
+    @after_model
+    def moderate(state, _):
+        if refusals and state["messages"][-1].text:
+            raise refusals.pop()
+
+    assistant.responds([Call("read")], ["I look.", Call("look")], ["Done"])
+    with chatting(hf, assistant.graph(moderate)) as chat:
+        chat.send("go")
+        chat.wait("failed")
+        assert chat.last() == ["read output-available"]
+        chat.retry()
+    assert chat.last() == ["read output-available", "I look.", "look output-available", "Done"]

@@ -33,8 +33,9 @@ CHAT = "full/test_chat_workers.py", "-k"
 CHAT_TESTS = {
     "langgraph": [
         "full/test_chat_langgraph.py",
+        "full/test_parity_langgraph.py",
         *CHAT,
-        "langgraph and not (ends_early or per_call)",
+        "langgraph and not (ends_early or per_call or package_ or newer_)",
     ],
     "pydantic-ai": [
         "full/test_chat_pydantic_ai.py",

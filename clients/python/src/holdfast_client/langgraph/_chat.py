@@ -21,10 +21,10 @@ from ..ai._log import Log
 from ..ai._values import Json, Message
 from ._chat_approvals import request_chunks
 from ._chat_messages import data_chunk, messages_in, open_calls_in
-from ._chat_start import ChatThread, mark_of
+from ._chat_start import ChatThread, Start, mark_of
 from ._chat_tools import ToolModels
 from ._chat_transcript import Transcript
-from ._config import configurable_of
+from ._config import ATTEMPT, configurable_of
 from ._saver import HoldfastSaver
 
 STREAMING: Json = {
@@ -35,6 +35,10 @@ STREAMING: Json = {
 }
 OPTIONS = inspect.signature(Pregel.astream).parameters  # It ignores any other option.
 OWN_KEYS = "thread_id", "checkpoint_id", "checkpoint_ns"
+WITHOUT_CHECKPOINTS = (
+    "LangGraph cannot run a graph with checkpointer=False inside a chat, whose durability is"
+    ' "sync": remove that option, or invoke that graph with durability="async"'
+)
 
 
 class _Chat:
@@ -70,17 +74,34 @@ class _Chat:
     async def run(self, turn: Turn) -> None:
         start = await self._thread.start_of(turn, self._input)
         given, config = await self._thread.prepare(start)
+        config["configurable"][
+            ATTEMPT
+        ].nodes.stop_delay_s = 0  # The next question waits for a stop.
         self._transcript = transcript = Transcript(turn, start)
-        is_finished, tool_models = False, ToolModels()
-        merged = merge_configs({"callbacks": config["callbacks"]}, {"callbacks": [tool_models]})
+        tools = ToolModels(transcript.accept_responses)
+        merged = merge_configs({"callbacks": config["callbacks"]}, {"callbacks": [tools]})
         config["callbacks"] = merged["callbacks"]
-        events: Any = self._graph.astream(given, config, **self._options, **STREAMING)
+        events = self._graph.astream(given, config, **self._options, **STREAMING)
+        try:
+            is_finished = await self._follow(events, start, transcript, tools, turn)
+        except AttributeError as error:
+            if error.name != "_put_checkpoint_fut":
+                raise
+            raise Fail(WITHOUT_CHECKPOINTS, retry=False) from error
+        if not is_finished:
+            await self._ask(transcript)
+        self.finish_reason = "stop" if is_finished else "tool-calls"
+
+    async def _follow(
+        self, events: Any, start: Start, transcript: Transcript, tools: ToolModels, turn: Turn
+    ) -> bool:
+        """Returns whether the graph has finished."""
+        is_finished, is_first = False, True
         async with aclosing(events):
             async for namespace, mode, data in events:
                 if mode == "messages":
-                    if isinstance(data[0], AIMessageChunk):
-                        if data[0].id not in tool_models.message_ids:
-                            transcript.preview_tokens(data[0])
+                    if isinstance(data[0], AIMessageChunk) and data[0].id not in tools.message_ids:
+                        transcript.preview_tokens(data[0])
                     elif isinstance(data[0], ToolMessage) and not namespace:
                         transcript.preview_result(data[0])
                 elif mode == "custom":
@@ -89,11 +110,13 @@ class _Chat:
                 # The checkpoint of the input does not have that input in its state yet.
                 elif not namespace and data["metadata"].get("source") != "input":
                     checkpoint_id = data["config"]["configurable"]["checkpoint_id"]
+                    if is_first and start.last_id not in (None, *messages_in(data["values"])):
+                        # An earlier attempt has trimmed the history, perhaps also of this answer.
+                        for state in await self._thread.states_since(start, checkpoint_id):
+                            transcript.settle(state, checkpoint_id)
                     transcript.settle(data["values"], checkpoint_id)
-                    is_finished = not data["next"]
-        if not is_finished:
-            await self._ask(transcript)
-        self.finish_reason = "stop" if is_finished else "tool-calls"
+                    is_finished, is_first = not data["next"], False
+        return is_finished
 
     async def _ask(self, transcript: Transcript) -> None:
         state = await self._thread.state_at()
@@ -107,6 +130,12 @@ class _Chat:
                 break
             transcript.preview_result(message)
         transcript.ask(request_chunks(state.interrupts, open_calls, self._task.id))
+
+
+def _takes_messages(graph: Pregel[Any, Any, Any, Any]) -> bool:
+    """A StateGraph silently drops the keys that its input's schema lacks."""
+    builder = getattr(graph, "builder", None)
+    return builder is None or "messages" in builder.schemas[builder.input_schema]
 
 
 def _refuse(given: Mapping[str, Any], names: Iterable[str], prefix: str = "") -> None:
@@ -132,8 +161,9 @@ async def answer_chat(
     if not isinstance(saver, HoldfastSaver):
         raise InvalidArgument("graph", "must be compiled with checkpointer=HoldfastSaver(hf)")
     channel = graph.channels.get("messages")
-    if channel is None or isinstance(channel, LastValue):
-        raise InvalidArgument("graph", 'must have "messages" with a reducer, as in MessagesState')
+    if channel is None or isinstance(channel, LastValue) or not _takes_messages(graph):
+        problem = 'must have "messages" with a reducer in its state and input, as in MessagesState'
+        raise InvalidArgument("graph", problem)
     _refuse(input or {}, ["messages"], "input.")
     _refuse(configurable_of(config), OWN_KEYS, "config.configurable.")
     _refuse(options, STREAMING)

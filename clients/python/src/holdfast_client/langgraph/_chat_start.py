@@ -6,6 +6,7 @@ covers. A turn starts at the last mark, and its input is what the chat has after
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import takewhile
 from typing import Any
 
 from langchain_core.messages import AIMessage, BaseMessage
@@ -57,7 +58,8 @@ class Start:
     config: RunnableConfig
     known: set[str]
     """The ids of the state's messages that precede this task's part of the answer."""
-    last_input_id: str | None = None
+    last_id: str | None = None
+    """The last of those messages."""
     open_calls: Sequence[Json] = ()
     """The calls of the state that the resumed graph will finish."""
 
@@ -116,14 +118,29 @@ class ChatThread:
             raise Fail(EXPIRED, retry=False)
         if state is None:
             return await self._from_log(messages, newest, input, is_whole=not marks)
-        if decided or (turn.retry_id and (self._has_begun(newest) or answers_in(turn.base))):
-            old, resume = messages_in(state.values), answers_in(turn.base)
-            config = self._config_for(state, newest)
-            open_calls = open_calls_in([*old.values()])
-            known = old.keys() - marks[-1][1].omitted
-            return Start(Command(resume=resume), config, known, open_calls=open_calls)
         index, mark = marks[-1]
+        if decided or (turn.retry_id and (self._has_begun(newest) or answers_in(turn.base))):
+            old = messages_in(state.values)
+            known = [*takewhile(lambda each: each not in mark.omitted, old)]
+            return Start(
+                Command(resume=answers_in(turn.base)),
+                self._config_for(state, newest),
+                {*known},
+                known[-1] if known else None,
+                open_calls_in([old[id] for id in known]),
+            )
         return await self._after_mark(messages[index:], mark, state, newest, input)
+
+    async def states_since(self, start: Start, checkpoint_id: str) -> list[Json]:
+        """The states before the checkpoint, from the last one that has the start's last message."""
+        states: list[Json] = []
+        state = await self.state_at(checkpoint_id)
+        while state.parent_config and self._has_begun(state):
+            state = await self.state_at(_id_of(state.parent_config))
+            states.append(state.values)
+            if start.last_id in messages_in(state.values):
+                return states[::-1]
+        return []
 
     async def _state_of(self, mark: Mark, newest: StateSnapshot) -> StateSnapshot | None:
         if _id_of(newest.config) == mark.checkpoint_id and not newest.tasks:

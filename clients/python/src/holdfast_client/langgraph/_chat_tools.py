@@ -1,5 +1,6 @@
 """Tells the tokens of a model that a tool has called from those of the chat's answer."""
 
+from collections.abc import Callable
 from typing import Any, Self
 from uuid import UUID
 
@@ -16,7 +17,9 @@ class ToolModels(BaseCallbackHandler):
     # It must see each token before the graph's stream does. LangGraph adds its own handler last.
     raise_error = run_inline = True
 
-    def __init__(self) -> None:
+    def __init__(self, on_tool: Callable[[], None]) -> None:
+        """`on_tool` is called when a tool begins."""
+        self._on_tool = on_tool
         self.message_ids: set[str | None] = set()
         self._runs: set[UUID] = set()
 
@@ -26,6 +29,7 @@ class ToolModels(BaseCallbackHandler):
 
     def on_tool_start(self, *_: Any, run_id: UUID, **__: Any) -> None:
         self._runs.add(run_id)
+        self._on_tool()
 
     def _on_start(
         self, *_: Any, run_id: UUID, parent_run_id: UUID | None = None, **__: Any

@@ -44,11 +44,14 @@ class _Preview:
 class Transcript:
     def __init__(self, turn: Turn, start: Start) -> None:
         self._turn, self._stream = turn, turn.stream
-        self._known, self._last_input_id = {*start.known}, start.last_input_id
+        self._known, self._last_id = {*start.known}, start.last_id
         self._checkpoint_id: str | None = None
         # The version and the chunks of each new message of the state, by its id.
         self._settled: dict[str, tuple[object, list[Chunk]]] = {}
         self._before: dict[str, str] = {}  # The id of the state's previous message.
+        # The last settled message, now and when a tool began. A tool can begin in another thread.
+        self._newest_id: str | None = None
+        self._accepted_id: str | None = None
         # What has happened since the last checkpoint.
         self._previews: dict[str | None, _Preview] = {}
         self._results: dict[str, Chunk] = {}
@@ -88,18 +91,26 @@ class Transcript:
     def settle(self, state: Json, checkpoint_id: str) -> None:
         """For each checkpoint of the root graph."""
         messages = messages_in(state)
-        if self._last_input_id in messages:  # An earlier attempt may have added more before it.
-            ids = [*messages]
-            self._known.update(ids[: ids.index(self._last_input_id)])
-            self._last_input_id = None
+        self._skip_history(messages)
         self._drop_retracted(messages)
         for id, message in messages.items():
             if id not in self._known:
                 self._settle_message(id, message)
         self._before = {id: before for before, id in pairwise(messages) if id in self._settled}
-        self._checkpoint_id = checkpoint_id
+        self._checkpoint_id, self._newest_id = checkpoint_id, next(reversed(self._settled), None)
         self._previews.clear()
         self._results.clear()
+
+    def _skip_history(self, messages: dict[str, BaseMessage]) -> None:
+        """A message that is inserted before older ones, such as a summary, is not the answer."""
+        is_history = False
+        for id, message in reversed(messages.items()):
+            is_old = id in self._known or id in self._settled
+            if is_history and not is_old:
+                self._known.add(id)
+            # Middleware may move an instruction to the end.
+            is_fixed = id == self._last_id or isinstance(message, AIMessage | ToolMessage)
+            is_history = is_history or (is_old and is_fixed)
 
     def _drop_retracted(self, messages: dict[str, BaseMessage]) -> None:
         """Forgets a text that a node has removed, unless it has trimmed the history up to there."""
@@ -156,6 +167,15 @@ class Transcript:
             self._is_denied[call["toolCallId"]] = False
             self._open.add(call["toolCallId"])
 
+    def accept_responses(self) -> None:
+        """For the start of a tool: the response that calls it has passed the graph's checks."""
+        self._accepted_id = self._newest_id
+
+    def _may_be_refused(self, id: str) -> bool:
+        """Whether the settled message is a response of which no call has begun."""
+        is_response = STEP in self._settled[id][1]
+        return self._is_only_text(id) or (is_response and id != self._accepted_id)
+
     def ask(self, requests: Iterable[Chunk]) -> None:
         """For the interrupts at which the graph has stopped. Their nodes will run again."""
         self._requests = [*requests]
@@ -175,9 +195,9 @@ class Transcript:
                 yield chunk
 
     def message(self, ending: Ending) -> Message:
-        # The node that has failed may have refused the text after the last tool call.
-        last_texts = takewhile(self._is_only_text, reversed(self._settled))
-        omitted = [*last_texts] if ending == "failed" else []
+        # The node that has failed may have refused the responses after the last tool.
+        last = takewhile(self._may_be_refused, reversed(self._settled))
+        omitted = [*last] if ending == "failed" else []
         message = assemble(self._turn.base, self._settled_chunks({*omitted}))
         if self._requests:
             message = without_held_calls(message)
