@@ -6,14 +6,12 @@ import { INTERRUPT, RESUME, type CheckpointPendingWrite, type PendingWrite } fro
 
 import type { Client } from '../client.js'
 import type { RunningTask } from '../run.js'
-import { onAbort } from '../time.js'
 import type { Breakpoints } from './breakpoints.js'
-import type { Answer, RunRecord, ThreadKeys } from './layout.js'
+import { NO_TASK, type Answer, type RunRecord, type ThreadKeys } from './layout.js'
+import { Nodes } from './nodes.js'
 import type { WritesRow } from './reader.js'
 import { UNLESS_THERE, type Write } from './requests.js'
-
-/** The task of the writes that come from a `Command`. */
-const NO_TASK = '00000000-0000-0000-0000-000000000000'
+import type { StructuredResponse } from './structured-response.js'
 
 export const isInterruptId = (id: unknown): id is string => typeof id === 'string' && /^[0-9a-f]{32}$/.test(id)
 
@@ -33,13 +31,12 @@ export class Attempt {
   readonly answers = new Map<string, Answer>()
   /** The newest checkpoint when the first attempt began. */
   readonly base: string
-  /** The nodes' results that are being stored. */
-  readonly #storing = new Set<Promise<unknown>>()
+  readonly nodes: Nodes
   readonly #open: Set<string>
   readonly #answered: Set<string>
 
   constructor(
-    private readonly task: RunningTask<unknown>,
+    task: RunningTask<unknown>,
     /** The user that the config, the task or its session names. */
     readonly user_id: string | undefined,
     /** Tells the task from an earlier one with the same id. */
@@ -47,6 +44,7 @@ export class Attempt {
     private readonly keys: ThreadKeys,
     run: RunRecord,
     readonly breakpoints: Breakpoints,
+    readonly response: StructuredResponse,
   ) {
     this.task_id = task.id
     this.client = task.client
@@ -55,26 +53,9 @@ export class Attempt {
       { key: keys.lastRun, value: { writer } },
     ]
     this.base = run.base
+    this.nodes = new Nodes(task)
     this.#open = new Set(run.open)
     this.#answered = new Set(run.answered)
-  }
-
-  /** The task's signal. A cancellation first lets finished nodes be stored, because `invoke` rejects at once. */
-  signal(): AbortSignal {
-    const { task } = this
-    const controller = new AbortController()
-    const abort = (): void => controller.abort(task.signal.reason)
-    onAbort(task.signal, () => {
-      if (task.stop_reason !== 'cancelled' || this.#storing.size === 0) abort()
-      else void Promise.allSettled(this.#storing).then(abort)
-    })
-    return controller.signal
-  }
-
-  /** Awaits the write of a node's result. */
-  async store(write: Promise<void>): Promise<void> {
-    this.#storing.add(write)
-    await write.finally(() => this.#storing.delete(write))
   }
 
   /** Records when an interrupt has followed others, whose answers may still be queued. */

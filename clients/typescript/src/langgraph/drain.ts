@@ -1,13 +1,15 @@
 // Stops a graph between two steps when its worker is closing, so that the end of the grace period cuts off no node.
 import { isLeaving, releaseAtEnd, type RunningTask } from '../run.js'
+import type { Nodes } from './nodes.js'
 
 /** A `RunControl`. This module does not import the package that has the class. */
 export class Drain {
-  /** The running nodes. A graph that a node calls inherits this control, and stopping it would repeat the node. */
-  readonly #running = new Set<string>()
   #requested: string | undefined
 
-  constructor(private readonly task: RunningTask<unknown>) {}
+  constructor(
+    private readonly task: RunningTask<unknown>,
+    private readonly nodes: Nodes,
+  ) {}
 
   requestDrain(reason = 'shutdown'): void {
     this.#requested = reason
@@ -23,21 +25,8 @@ export class Drain {
     return this.drainReason !== undefined
   }
 
+  /** A graph that a node calls inherits this control, and stopping that graph would repeat the node. */
   get #isDue(): boolean {
-    return this.#running.size === 0 && isLeaving(this.task)
-  }
-
-  /** A callback handler that tells the control whether a node is running. */
-  get callback(): object {
-    const end = (_: unknown, run_id: string): void => void this.#running.delete(run_id)
-    return {
-      name: 'holdfast_drain',
-      awaitHandlers: true,
-      handleChainStart: (_chain: unknown, _input: unknown, run_id: string, _parent?: string, tags?: string[]) => {
-        if (tags?.some((tag) => tag.startsWith('graph:step:'))) this.#running.add(run_id)
-      },
-      handleChainEnd: end,
-      handleChainError: end,
-    }
+    return this.nodes.isIdle && isLeaving(this.task)
   }
 }

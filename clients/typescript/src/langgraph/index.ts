@@ -135,7 +135,7 @@ export class HoldfastSaver extends BaseCheckpointSaver {
 
   putWrites(config: RunnableConfig, writes: PendingWrite[], taskId: string, taskPath = ''): Promise<void> {
     const write = this.#writer.putWrites(config, writes, taskId, taskPath)
-    return attemptOf(config)?.store(write) ?? write
+    return attemptOf(config)?.nodes.store(taskId, write) ?? write
   }
 
   override async getDeltaChannelHistory(options: {
@@ -238,6 +238,7 @@ export class HoldfastSaver extends BaseCheckpointSaver {
     const { row, tuple, writes } = loaded
     tuple.pendingWrites = attempt.rewind(writes, tuple.pendingWrites ?? [])
     if (row.value.writer === attempt.writer && tuple.checkpoint.id !== attempt.base) attempt.breakpoints.rearm(tuple)
+    if (ns === '') await attempt.response.restore(tuple)
     return tuple
   }
 

@@ -13,6 +13,7 @@ import { endingCheck } from './endings.js'
 import { lastSegmentOf, type RunRecord } from './layout.js'
 import type { CheckpointRow, Reader } from './reader.js'
 import { only, readRanges, type Row } from './requests.js'
+import { StructuredResponse, type StoredResponse } from './structured-response.js'
 
 /** With an answer for this id, LangGraph resumes the run but answers no interrupt. */
 const NO_INTERRUPT = '0'.repeat(32)
@@ -99,10 +100,10 @@ function configOf(task: RunningTask<unknown>, attempt: Attempt, given: RunnableC
   if (task.user_id !== null) configurable['user_id'] ??= task.user_id
   // Inside a step, the graph's stop would fail the step.
   const { control } = given as { control?: unknown }
-  const drain = control || stepsOf(task)?.current ? undefined : new Drain(task)
-  const own = [attempt.breakpoints.callback, endingCheck(), ...(drain ? [drain.callback] : [])]
+  const drain = control || stepsOf(task)?.current ? undefined : new Drain(task, attempt.nodes)
+  const own = [attempt.nodes.callback, attempt.breakpoints.callback, attempt.response.callback, endingCheck()]
   const { callbacks } = mergeConfigs(given.callbacks && { callbacks: given.callbacks }, { callbacks: own })
-  const signal = given.signal ?? attempt.signal()
+  const signal = given.signal ?? attempt.nodes.signal()
   return { ...given, ...(drain && { control: drain }), signal, callbacks, configurable }
 }
 
@@ -114,11 +115,11 @@ export async function prepare(
 ): Promise<[input: unknown, config: RunnableConfig]> {
   const { keys, user_id } = reader
   const writer = writerOf(task)
-  const stopKey = keys.breakpoint(writer)
+  const [stopKey, responseKey] = [keys.breakpoint(writer), keys.response(writer)]
   const record = { ...only(keys.run(writer)), bytes: undefined }
-  const ranges = [reader.rangeOf('', ''), record, only(keys.lastRun), only(stopKey)]
-  type Found = [CheckpointRow[], Row<RunRecord>[], Row<{ writer: string }>[], Row<string>[]]
-  const [[newest], [stored], [last], [stop]] = (await reader.readOwn(ranges)) as Found
+  const ranges = [reader.rangeOf('', ''), record, only(keys.lastRun), only(stopKey), only(responseKey)]
+  type Found = [CheckpointRow[], Row<RunRecord>[], Row<{ writer: string }>[], Row<string>[], Row<StoredResponse>[]]
+  const [[newest], [stored], [last], [stop], [kept]] = (await reader.readOwn(ranges)) as Found
   if (stored !== undefined && last !== undefined && !isSameTask(writer, last.value.writer)) {
     throw new Fail('a later task has continued the thread; to repeat this input, create a new task', { retry: false })
   }
@@ -137,7 +138,8 @@ export async function prepare(
     run = { base: newest?.value.writer === writer ? '' : newest_id, open: interrupts.open, answered }
   }
 
-  const prepared = configOf(task, new Attempt(task, user_id, writer, keys, run, breakpoints), config)
+  const response = new StructuredResponse(task.client, reader.serde, user_id, responseKey, kept?.value)
+  const prepared = configOf(task, new Attempt(task, user_id, writer, keys, run, breakpoints, response), config)
   if (newest_id === run.base) return [resume === null ? input : withBoundAnswers(command, run), prepared]
   delete prepared.configurable?.['checkpoint_id']
   return [null, prepared]

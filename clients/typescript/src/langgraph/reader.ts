@@ -57,7 +57,7 @@ function partsOf(row: CheckpointRow, [writes, ...found]: Row<unknown>[][]): Part
 export class Reader {
   constructor(
     readonly hf: Client,
-    private readonly serde: SerializerProtocol,
+    readonly serde: SerializerProtocol,
     readonly keys: ThreadKeys,
     /** For whom it reads. */
     readonly user_id: string | undefined,

@@ -6,11 +6,14 @@ import { test } from 'node:test'
 import { BaseChatModel } from '@langchain/core/language_models/chat_models'
 import { AIMessageChunk } from '@langchain/core/messages'
 import { ChatGenerationChunk } from '@langchain/core/outputs'
-import { Command, MessagesAnnotation, RunControl, START, StateGraph, interrupt } from '@langchain/langgraph'
+import { tool } from '@langchain/core/tools'
+import { FakeListChatModel } from '@langchain/core/utils/testing'
+import { Command, MessagesAnnotation, RunControl, START, StateGraph } from '@langchain/langgraph'
+import { entrypoint, interrupt, task as taskOf } from '@langchain/langgraph'
 import { HoldfastSaver } from 'holdfast-client/langgraph'
 
 import { isLeaving } from '../../dist/esm/run.js'
-import { Cluster, until } from '../lib/cluster.js'
+import { Cluster, rounds, until } from '../lib/cluster.js'
 import { emptyClient, gate, runTask } from '../lib/integrations.js'
 import { all } from '../lib/langgraph.js'
 
@@ -177,6 +180,121 @@ test('a node whose result is being stored when its task is cancelled is not repe
   assert.equal((await run()).status, 'cancelled')
   await hf.tasks.retry('t')
   assert.deepEqual([(await run()).status, starts], ['succeeded', ['pay', 'model']])
+})
+
+const NODES_CHANGED = "Nodes no longer recognizes LangGraph's nodes by langgraph_checkpoint_ns"
+/** For the tests that wait for a limit of 20 s. */
+const SLOW = { skip: rounds(0, 1) === 0 }
+
+function parallel(nodes, options) {
+  const builder = new StateGraph(MessagesAnnotation)
+  for (const [name, node] of Object.entries(nodes)) builder.addNode(name, node, options).addEdge(START, name)
+  return builder
+}
+
+for (const form of ['nodes', 'subgraph', 'tasks']) {
+  test(`a node that fails lets its sibling finish (${form})`, async () => {
+    const { hf, saver, starts, graphOf, invoke } = await setUp()
+    async function pay() {
+      starts.push('pay')
+      await until(() => starts.includes('look'))
+      await hf.tasks.wait('t', { wait_ms: 200 }) // Time for LangGraph to abort this node.
+      return {}
+    }
+    async function look() {
+      await until(() => starts.includes('pay'))
+      assert(starts.push('look') > 2, 'the first lookup fails')
+      return {}
+    }
+    const both = () => Promise.all([taskOf('pay', pay)(), taskOf('look', look)()])
+    const graph = {
+      nodes: () => parallel({ pay, look }).compile({ checkpointer: saver }),
+      subgraph: () => graphOf({ inner: parallel({ pay, look }).compile() }),
+      tasks: () => entrypoint({ name: 'both', checkpointer: saver }, both),
+    }[form]()
+    const { status } = await runTask(hf, { id: 't' }, (task) => invoke(graph, task, QUESTION).then(nothing))
+    assert.deepEqual([status, starts], ['succeeded', ['pay', 'look', 'look']], NODES_CHANGED)
+  })
+}
+
+test('a task that fails does not wait for the node that has called it', async (t) => {
+  const { hf, saver, invoke } = await setUp()
+  const fail = taskOf('look', () => assert.fail('the lookup fails'))
+  async function look() {
+    const { mock } = t.mock.method(performance, 'now', () => 0) // A wait would never reach its limit.
+    await fail().finally(() => mock.restore())
+  }
+  const graph = entrypoint({ name: 'agent', checkpointer: saver }, look)
+  const { error } = await runTask(hf, { max_attempts: 1 }, (task) => invoke(graph, task, QUESTION))
+  assert.equal(error.message, 'the lookup fails')
+})
+
+test('a sibling can wait for the retry of a node that has failed', SLOW, async () => {
+  const { hf, saver, starts, invoke } = await setUp()
+  const ready = gate()
+  async function produce() {
+    if (starts.push('produce') > 1) return ready.open({}), {}
+    await hf.items.get('any') // The sibling begins.
+    throw new Error('the first try fails')
+  }
+  const retryPolicy = { initialInterval: 1, jitter: false, logWarning: false }
+  const graph = parallel({ produce, consume: () => ready }, { retryPolicy }).compile({ checkpointer: saver })
+  const { status, attempt } = await runTask(hf, {}, (task) => invoke(graph, task, QUESTION).then(nothing))
+  assert.deepEqual([status, attempt], ['succeeded', 1])
+})
+
+/**
+ * Runs a graph in a task, which the graph's own code cancels once. `nodesOf` returns a list of functions for each node.
+ * Returns the events before and after a retry.
+ */
+async function stopAndRetry(nodesOf, isParallel = false) {
+  const { hf, saver, starts: events, graphOf, invoke } = await setUp()
+  const tasks = []
+  const first = (work) => async () => void (tasks.length === 1 && (await work()))
+  const inTurn = (work) => async () => {
+    for (const each of work) await each()
+    return {}
+  }
+  const nodes = nodesOf({
+    stop: first(() => hf.tasks.cancel('t').then(() => until(() => tasks[0].signal.aborted))),
+    hang: first(gate),
+    think: () => new FakeListChatModel({ responses: ['Done.'] }).invoke('?').then(() => events.push('model')),
+    toolOf(name, ...work) {
+      const made = tool(inTurn([() => events.push(name), ...work]), { name, schema: { type: 'object' } })
+      return () => made.invoke({})
+    },
+  })
+  const named = Object.fromEntries(nodes.map((work, i) => [`_${i}`, inTurn(work)]))
+  const graph = isParallel ? parallel(named).compile({ checkpointer: saver }) : graphOf(named)
+  async function run(expected) {
+    const { status } = await runTask(hf, { id: 't' }, (task) => (tasks.push(task), invoke(graph, task, QUESTION).then(nothing)))
+    assert.equal(status, expected)
+    return events.splice(0).filter((name) => !(name in named))
+  }
+  const before = await run('cancelled')
+  await hf.tasks.retry('t')
+  return [before, await run('succeeded')]
+}
+
+test('a stop lets a tool finish, and begins no other work', async () => {
+  const events = await stopAndRetry(({ toolOf, stop, think }) => [[toolOf('pay', stop, think)], [toolOf('ship')]])
+  assert.deepEqual(events, [['pay', 'model'], ['ship']], NODES_CHANGED)
+})
+
+test('a stop waits for a tool, but not for the node beside it', async () => {
+  assert.deepEqual(await stopAndRetry(({ toolOf, stop, hang }) => [[toolOf('pay', stop)], [hang]], true), [['pay'], []])
+})
+
+test('after a stop, a node begins no further tool or model call', async (t) => {
+  t.mock.method(console, 'error', nothing) // LangChain logs a callback's error.
+  for (const later of ['ship', 'model']) {
+    const nodesOf = ({ toolOf, stop, think }) => [[toolOf('pay', stop), later === 'model' ? think : toolOf(later)]]
+    assert.deepEqual(await stopAndRetry(nodesOf), [['pay'], ['pay', later]])
+  }
+})
+
+test('a stop abandons a tool after 20 s', SLOW, async () => {
+  assert.deepEqual(await stopAndRetry(({ toolOf, stop, hang }) => [[toolOf('pay', stop, hang)]]), [['pay'], ['pay']])
 })
 
 test('an answer without an id does not approve several interrupts', async () => {

@@ -59,12 +59,14 @@ const chatFiles = (page, pattern, edits, last = '') =>
   })
 
 /** The page's node for the model runs between two nodes that pay. */
+/** A graph with a breakpoint pays in plain nodes, and one without in LangChain's tools. */
 const graphFiles = (page, options) => ({
   'main.js': javascript(blocksOf(page, 'js', /new StateGraph|\.worker\('assistant'/), {
-    given: 'const model = fixtures.langchainModel()',
+    given: "import { tool } from '@langchain/core/tools'; const model = fixtures.langchainModel()",
     last: `
       const paying = (pay) => async ({ messages }) => {
-        if (messages.findLast((each) => each.getType() === 'human').content === '${QUESTION}') await pay()
+        if (messages.findLast((each) => each.getType() === 'human').content !== '${QUESTION}') return {}
+        await ${options ? 'pay()' : "tool(pay, { name: 'pay', schema: { type: 'object' } }).invoke({})"}
         return {}
       }
       const nodes = { charge: paying(fixtures.paying('charge')), callModel, pay: paying(fixtures.paying('pay')) }
@@ -74,19 +76,19 @@ const graphFiles = (page, options) => ({
 })
 const pythonGraphFiles = (page, options) =>
   python(blocksOf(page, 'python', /Holdfast\(\)|\.worker\("assistant"/), {
-    given: 'chat_model = fixtures.langchain_model()',
+    given: 'from langchain_core.tools import tool; chat_model = fixtures.langchain_model()',
     last: `
       def paying(name):
           pay = fixtures.paying_async(name)
           async def node(state):
               if [each for each in state["messages"] if each.type == "human"][-1].content == "${QUESTION}":
-                  await pay()
+                  await ${options ? 'pay()' : 'tool(pay).ainvoke({})'}
           return name, node
       builder = StateGraph(MessagesState).add_sequence([paying("charge"), reply, paying("pay")])
       builder.add_edge(START, "charge")
       assistant = builder.compile(checkpointer=saver, ${options})`,
   })
-const AT_BREAKPOINT = { paid: ['charge'], guarded: ['pay'] }
+const AT_BREAKPOINT = { kind: 'A LangGraph node that calls no LangChain tool', paid: ['charge'], guarded: ['pay'] }
 
 const agentsFiles = (page, needsApproval, last) => ({
   'main.js': javascript(blocksOf(page, 'js'), {
@@ -176,7 +178,6 @@ export const PROGRAMS = {
   'LangGraph.js': { page: `${JS}/langgraph.md`, kind: 'LangGraph', paid: TOOLS, files: (page) => graphFiles(page, '') },
   'LangGraph.js, breakpoint': {
     page: `${JS}/langgraph.md`,
-    kind: 'LangGraph',
     ...AT_BREAKPOINT,
     files: (page) => graphFiles(page, "interruptBefore: ['pay']"),
   },
@@ -188,7 +189,6 @@ export const PROGRAMS = {
   },
   'LangGraph, Python, breakpoint': {
     page: `${PY}/langgraph.md`,
-    kind: 'LangGraph',
     ...AT_BREAKPOINT,
     files: (page) => pythonGraphFiles(page, 'interrupt_before=["pay"]'),
   },
