@@ -86,6 +86,7 @@ clients_tests = \
 	clients/python/tests/full/test_openai_agents_runs.py \
 	clients/python/tests/full/test_outage_pages.py \
 	clients/python/tests/full/test_outage_sdks.py \
+	clients/python/tests/full/test_parity_openai_agents.py \
 	clients/python/tests/full/test_parity_pydantic_ai.py \
 	clients/python/tests/full/test_pydantic_ai.py \
 	clients/python/tests/full/test_pydantic_ai_conformance.py \
@@ -143,6 +144,7 @@ clients_tests = \
 	clients/typescript/test/full/moving-stores.test.js \
 	clients/typescript/test/full/networks.test.js \
 	clients/typescript/test/full/oldest-peers.test.js \
+	clients/typescript/test/full/openai-agents-parity.test.js \
 	clients/typescript/test/full/openai-agents-runs.test.js \
 	clients/typescript/test/full/openai-agents.test.js \
 	clients/typescript/test/full/owners.test.js \
