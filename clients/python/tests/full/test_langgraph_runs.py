@@ -233,21 +233,13 @@ NODES_CHANGED = "Nodes no longer recognizes LangGraph's nodes by `langgraph_chec
 
 @pytest.mark.parametrize("form", ["nodes", "subgraph", "tasks"])
 def test_a_node_that_fails_lets_its_sibling_finish(graphs, form):
-    errors = []
-
-    class Watch(BaseCallbackHandler):
-        run_inline = True
-
-        def on_chain_error(self, error, **_):
-            errors.append(error)
-
     def pay():
-        until(lambda: errors)
+        until(lambda: "look" in graphs.starts)
         graphs.hf.tasks.wait("t", wait_ms=200)  # Time for LangGraph to cancel this node.
 
     def look():
         until(lambda: "pay" in graphs.starts)
-        assert errors, "the first lookup fails"
+        assert graphs.starts.count("look") == 2, "the first lookup fails"
 
     nodes = dict([graphs.node("pay", pay), graphs.node("look", look)])
     builder = StateGraph(MessagesState)
@@ -267,7 +259,7 @@ def test_a_node_that_fails_lets_its_sibling_finish(graphs, form):
             return await asyncio.gather(*tasks)
 
         graph = func.entrypoint(graphs.saver)(acall if graphs.is_async else call)
-    handler = graphs.handler(graph.with_config(callbacks=[Watch()]), QUESTION)
+    handler = graphs.handler(graph, QUESTION)
     assert run_task(graphs.hf, handler, id="t").status == "succeeded"
     assert sorted(graphs.starts) == ["look", "look", "pay"], NODES_CHANGED
 

@@ -74,9 +74,8 @@ class _Chat:
     async def run(self, turn: Turn) -> None:
         start = await self._thread.start_of(turn, self._input)
         given, config = await self._thread.prepare(start)
-        config["configurable"][
-            ATTEMPT
-        ].nodes.stop_delay_s = 0  # The next question waits for a stop.
+        # A stop waits for no tool, because the user's next question waits for the stop.
+        config["configurable"][ATTEMPT].nodes.stop_delay_s = 0
         self._transcript = transcript = Transcript(turn, start)
         tools = ToolModels(transcript.accept_responses)
         merged = merge_configs({"callbacks": config["callbacks"]}, {"callbacks": [tools]})
