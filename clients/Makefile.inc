@@ -86,6 +86,7 @@ clients_tests = \
 	clients/python/tests/full/test_openai_agents_runs.py \
 	clients/python/tests/full/test_outage_pages.py \
 	clients/python/tests/full/test_outage_sdks.py \
+	clients/python/tests/full/test_parity_langgraph.py \
 	clients/python/tests/full/test_parity_openai_agents.py \
 	clients/python/tests/full/test_parity_pydantic_ai.py \
 	clients/python/tests/full/test_pydantic_ai.py \
@@ -132,6 +133,7 @@ clients_tests = \
 	clients/typescript/test/full/interruptions.test.js \
 	clients/typescript/test/full/langgraph-model.test.js \
 	clients/typescript/test/full/langgraph-owners.test.js \
+	clients/typescript/test/full/langgraph-parity.test.js \
 	clients/typescript/test/full/langgraph-postgres.test.js \
 	clients/typescript/test/full/langgraph-runs.test.js \
 	clients/typescript/test/full/langgraph-search.test.js \

@@ -31,7 +31,7 @@ from holdfast_client.ai._answer.long_draft import LongDraft
 # "approval" puts a call of `pay` before the last response of the first answer. "replay" also ends
 # the worker's run at that response once, so that the next attempt replays the earlier calls.
 VARIANTS = ["plain", "approval", "replay"]
-MANUAL = Path(__file__).parents[1] / "docs/chat.md"
+MANUAL = Path(__file__).parents[3] / "docs/differences.md"
 RAN = []
 
 

@@ -16,7 +16,7 @@ import { Page, plain } from './ai-chat.js'
 import { calls, modelOf, text, toolOf } from './ai-model.js'
 
 export const IS_VERSION_7 = 'toUIMessageStream' in ai
-const MANUAL = new URL('../../docs/ai-reference.md', import.meta.url)
+const MANUAL = new URL('../../../../docs/differences.md', import.meta.url)
 
 /** Before the last response of the first answer, `approval` calls `pay`, and `replay` calls `look` and ends the run. */
 export const VARIANTS = ['direct', 'approval', 'replay']
