@@ -1,9 +1,10 @@
 """The failures of a Holdfast node, under an application of each client."""
 
 import signal
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
+from itertools import product
 from pathlib import Path
 
 from large.programs import Command, run
@@ -28,6 +29,7 @@ PLAIN_CASES = (
     *(Case("leader", failure, True) for failure in (KILLED, FROZEN, POWER_LOSS, CUT_OFF)),
     *(Case("follower", failure) for failure in (KILLED, FROZEN, POWER_LOSS, CUT_OFF)),
 )
+LIBRARIES = ["TypeScript", "Python, blocking", "Python, asyncio"]
 TLS_CASES = tuple(Case("leader", failure) for failure in (FROZEN, POWER_LOSS, CUT_OFF))
 
 
@@ -59,7 +61,7 @@ class Rounds:
         self._system.restart(node)
         self._system.wait_for_write(node)
 
-    def _measure(self, case: Case) -> dict[str, Pauses]:
+    def _measure(self, case: Case, clients: Sequence[str]) -> dict[str, Pauses]:
         leader, follower = self._system.roles()
         node = leader if case.role == "leader" else follower
         scheme = "https" if self._is_secure else "http"
@@ -72,7 +74,8 @@ class Rounds:
             "Python, blocking": [*python, endpoints, "blocking"],
             "Python, asyncio": [*python, endpoints],
         }
-        results = measure(commands, partial(self._fail, node, case.failure))
+        chosen = {client: commands[client] for client in clients}
+        results = measure(chosen, partial(self._fail, node, case.failure))
         if case.has_fetch:
             results[FETCH] = {"tokens": results["TypeScript"].pop("fetch")}
         self._recover(node)
@@ -80,7 +83,9 @@ class Rounds:
 
     def run(self) -> Iterator[tuple[str, Pauses]]:
         """Measures each case once. Yields the title of a row, and its figures."""
-        for case in TLS_CASES if self._is_secure else PLAIN_CASES:
+        # With TLS, the handshakes of one application would delay the others on the same cores.
+        groups = [[each] for each in LIBRARIES] if self._is_secure else [LIBRARIES]
+        for case, clients in product(TLS_CASES if self._is_secure else PLAIN_CASES, groups):
             title = f"{case.role}, {case.failure}{', with TLS' * self._is_secure}"
-            for client, pauses in self._measure(case).items():
+            for client, pauses in self._measure(case, clients).items():
                 yield f"{title}: {client}", pauses
