@@ -337,6 +337,7 @@ def rival_pauses(output: Output) -> Rows:
             row = f"{output.find(system)}, {settings}"
             cells = (output.cell(row, column) for column in columns)
             title = row.replace(",", f" with {client},")
+            cells = (cell.removesuffix(" (45 000 to 45 000)") for cell in cells)
             yield title, *(cell.replace("45 000", "over 45 000") for cell in cells)
 
 
