@@ -1,31 +1,30 @@
-"""The Python route and workers of "tools/bench-compare chats". See clients/typescript/bench/chats.
+"""The Python programs of "tools/bench-compare chats". See clients/typescript/bench/chats.
 
 usage: chats.py pydantic-ai|langgraph route PORT
        chats.py pydantic-ai|langgraph worker
+       chats.py pydantic-ai|langgraph server PORT
 """
 
 import asyncio
+import json
 import logging
 import os
 import sys
-import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from functools import partial
 from typing import Any
 
+from starlette.requests import Request
+from starlette.responses import Response, StreamingResponse
+
 from holdfast_client import AsyncHoldfast, AsyncTask
 
-ANSWERS_ALONE = 50
-
-# A framework's handler of a task, and a function that streams an answer without Holdfast.
-Stack = tuple[Callable[[AsyncTask], Awaitable[object]], Callable[[str], Awaitable[None]]]
-
-last_question = ""
+Respond = Callable[[Request], Awaitable[Response]]
+# A framework's handler of a task, and its handler of a page's request without Holdfast.
+Stack = tuple[Callable[[AsyncTask], Awaitable[object]], Respond]
 
 
 async def tokens_for(question: str) -> AsyncIterator[str]:
-    global last_question
-    last_question = question
     count, pause_ms = question.split()
     for i in range(int(count)):
         if i > 0:
@@ -36,6 +35,7 @@ async def tokens_for(question: str) -> AsyncIterator[str]:
 def with_pydantic_ai(_hf: AsyncHoldfast) -> Stack:
     from pydantic_ai import Agent
     from pydantic_ai.models.function import FunctionModel
+    from pydantic_ai.ui.vercel_ai import VercelAIAdapter
 
     from holdfast_client.pydantic_ai import HoldfastDurability, answer_chat, write_draft
 
@@ -45,15 +45,7 @@ def with_pydantic_ai(_hf: AsyncHoldfast) -> Stack:
     model = FunctionModel(stream_function=stream)
     durability = HoldfastDurability(event_stream_handler=write_draft)
     agent, plain = Agent(model, name="assistant", capabilities=[durability]), Agent(model)
-
-    async def discard(_context: object, events: Any) -> None:
-        async for _ in events:
-            pass
-
-    async def alone(question: str) -> None:
-        await plain.run(question, event_stream_handler=discard)
-
-    return partial(answer_chat, agent=agent), alone
+    return partial(answer_chat, agent=agent), partial(VercelAIAdapter.dispatch_request, agent=plain)
 
 
 def with_langgraph(hf: AsyncHoldfast) -> Stack:
@@ -72,48 +64,56 @@ def with_langgraph(hf: AsyncHoldfast) -> Stack:
                 yield ChatGenerationChunk(message=AIMessageChunk(content=token))
 
     model = Counter(messages=iter(()))
-    graph, plain = create_agent(model, checkpointer=HoldfastSaver(hf)), create_agent(model)
+    graph = create_agent(model, checkpointer=HoldfastSaver(hf))
+    plain: Any = create_agent(model)
 
-    async def alone(question: str) -> None:
-        given: Any = {"messages": [question]}
-        async for _ in plain.astream(given, stream_mode="messages"):
-            pass
+    def event(kind: str, **fields: str) -> str:
+        return f"data: {json.dumps({'type': kind, **fields})}\n\n"
 
-    return partial(answer_chat, graph=graph), alone
+    async def events_for(question: str) -> AsyncIterator[str]:
+        yield event("text-start", id="t")
+        async for chunk, _ in plain.astream({"messages": [question]}, stream_mode="messages"):
+            yield event("text-delta", id="t", delta=chunk.text)
+        yield event("text-end", id="t")
 
+    async def respond(request: Request) -> Response:
+        """LangGraph has no adapter for the AI SDK in Python. This one handles only text."""
+        question = (await request.json())["messages"][-1]["parts"][0]["text"]
+        return StreamingResponse(events_for(question), media_type="text/event-stream")
 
-async def work(framework: str) -> None:
-    hf = AsyncHoldfast()
-    answer, alone = {"pydantic-ai": with_pydantic_ai, "langgraph": with_langgraph}[framework](hf)
-    worker = hf.worker("assistant", answer, concurrency=int(os.environ["CONCURRENCY"]))
-    serving = asyncio.create_task(worker.serve())
-    await asyncio.to_thread(sys.stdin.read)
-    worker.close()
-    await serving
-
-    question, before = f"{last_question.split()[0]} 1", time.process_time()
-    await asyncio.gather(*(alone(question) for _ in range(ANSWERS_ALONE)))
-    print(1e6 * (time.process_time() - before) / ANSWERS_ALONE)
+    return partial(answer_chat, graph=graph), respond
 
 
-def serve(port: int) -> None:
+def serve(port: str, methods: list[str], respond: Respond) -> None:
     import uvicorn
-    from fastapi import FastAPI, Request, Response
+    from fastapi import FastAPI
 
-    from holdfast_client.ai import chat_response
+    app = FastAPI()
 
-    hf, app = AsyncHoldfast(), FastAPI()
-
-    @app.api_route("/api/chat", methods=["GET", "POST", "DELETE"])
+    @app.api_route("/api/chat", methods=methods)
     async def chat(request: Request) -> Response:
-        return await chat_response(request, hf, agent_id="assistant", user_id="ada")
+        return await respond(request)
 
-    uvicorn.run(app, port=port, log_level="warning")
+    uvicorn.run(app, port=int(port), log_level="warning")
+
+
+def main(framework: str, command: str, port: str = "") -> None:
+    logging.basicConfig()
+    hf = AsyncHoldfast()
+    if command == "route":
+        from holdfast_client.ai import chat_response
+
+        def route(request: Request) -> Awaitable[Response]:
+            return chat_response(request, hf, agent_id="assistant", user_id="ada")
+
+        serve(port, ["GET", "POST", "DELETE"], route)
+        return
+    answer, respond = {"pydantic-ai": with_pydantic_ai, "langgraph": with_langgraph}[framework](hf)
+    if command == "server":
+        serve(port, ["POST"], respond)
+    else:
+        hf.worker("assistant", answer, concurrency=int(os.environ["CONCURRENCY"])).run()
 
 
 if __name__ == "__main__":
-    logging.basicConfig()
-    if sys.argv[2] == "route":
-        serve(int(sys.argv[3]))
-    else:
-        asyncio.run(work(sys.argv[1]))
+    main(*sys.argv[1:])

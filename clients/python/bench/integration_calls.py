@@ -3,10 +3,13 @@
 import asyncio
 import json
 import math
+import re
 import sys
 import time
 from collections.abc import Awaitable, Callable
 from functools import cache, partial
+from itertools import cycle
+from pathlib import Path
 from typing import Any
 from uuid import uuid4
 
@@ -18,18 +21,21 @@ from langgraph.graph import START, MessagesState, StateGraph
 from langgraph.store.base import PutOp
 from langgraph.store.postgres import PostgresStore
 
-from holdfast_client import Holdfast
+from holdfast_client import AsyncHoldfast, Holdfast
 from holdfast_client.langgraph import HoldfastSaver, HoldfastStore
 from holdfast_client.openai_agents import HoldfastSession
 
 Call = Callable[[], Awaitable[int]]  # Returns the number of rows in its result.
 
-TEXT = "The quick brown fox jumps over the lazy dog. " * 10
+MESSAGE_CHARACTERS = 450
+IN_FLIGHT = 20
 MOST_ADDED = 10  # Calls that add to one chat, which would otherwise outgrow its size.
 BATCH = 200
 
-holdfast_port, postgres_port, redis_port = map(int, sys.argv[1:])
+texts = cycle(re.findall(f"(?s).{{{MESSAGE_CHARACTERS}}}", Path(sys.argv[1]).read_text()))
+holdfast_port, postgres_port, redis_port = map(int, sys.argv[2:])
 hf = Holdfast(f"http://127.0.0.1:{holdfast_port}")
+async_hf = AsyncHoldfast(f"http://127.0.0.1:{holdfast_port}")
 postgres: Any = psycopg.connect(
     f"postgres://bench@127.0.0.1:{postgres_port}/postgres",
     autocommit=True,
@@ -44,13 +50,13 @@ stores: Any = {"Holdfast": HoldfastStore(hf), "PostgreSQL": PostgresStore(postgr
 
 def messages(count: int) -> list[Any]:
     return [
-        {"role": "assistant" if i % 2 else "user", "content": f"{i} {TEXT}"} for i in range(count)
+        {"role": "assistant" if i % 2 else "user", "content": next(texts)} for i in range(count)
     ]
 
 
 async def thread(action: str, system: str, size: int) -> Call:
     builder = StateGraph(MessagesState).add_edge(START, "answer")
-    builder.add_node("answer", lambda state: {"messages": [("assistant", TEXT)]})
+    builder.add_node("answer", lambda state: {"messages": [("assistant", next(texts))]})
     graph: Any = builder.compile(checkpointer=savers[system])
     config = {"configurable": {"thread_id": uuid4().hex}}
     graph.invoke({"messages": messages(size - 1)}, config)
@@ -66,7 +72,7 @@ async def thread(action: str, system: str, size: int) -> Call:
 @cache
 def fill_store(system: str, size: int) -> tuple[str, ...]:
     namespace = "python", f"user{size}"
-    puts = [PutOp(namespace, str(i), {"text": TEXT}) for i in range(size)]
+    puts = [PutOp(namespace, str(i), {"text": next(texts)}) for i in range(size)]
     for start in range(0, size, BATCH):
         stores[system].batch(puts[start : start + BATCH])
     return namespace
@@ -77,7 +83,7 @@ async def memories(action: str, system: str, size: int) -> Call:
 
     async def call() -> int:
         if action == "put":
-            store.put(namespace, "0", {"text": TEXT})
+            store.put(namespace, "0", {"text": next(texts)})
             return 0
         return len(store.get(namespace, "0").value if action == "get" else store.search(namespace))
 
@@ -118,6 +124,40 @@ async def json_put(system: str, size: int) -> Call:
     return call
 
 
+async def bare_getter(key: str) -> Callable[[], Awaitable[Any]]:
+    """The least that asyncio needs for a GET: one connection, and no time limit, retry or check."""
+    reader, writer = await asyncio.open_connection("127.0.0.1", holdfast_port)
+    request = f"GET /v1/namespaces/default/items/{key} HTTP/1.1\r\nHost: bench\r\n\r\n".encode()
+
+    async def get() -> Any:
+        writer.write(request)
+        head = await reader.readuntil(b"\r\n\r\n")
+        length = head.lower().partition(b"content-length:")[2].partition(b"\r")[0]
+        return json.loads(await reader.readexactly(int(length)))
+
+    return get
+
+
+bare_getters: list[Callable[[], Awaitable[Any]]] = []
+
+
+async def concurrent_gets(system: str, size: int) -> Call:
+    hf.items.put("asyncio", "x" * size)
+    while len(bare_getters) < IN_FLIGHT:
+        bare_getters.append(await bare_getter("asyncio"))
+
+    async def get() -> Any:
+        item = await async_hf.items.get("asyncio")
+        return item and item.value
+
+    getters = [get] * IN_FLIGHT if system == "Holdfast" else bare_getters
+
+    async def call() -> int:
+        return sum(map(len, await asyncio.gather(*(getter() for getter in getters))))
+
+    return call
+
+
 # The usual size, the rival, the function that prepares the call, and the most calls after that.
 CALLS: dict[str, tuple[int, str, Callable[[str, int], Awaitable[Call]], float]] = {
     "saver: run a turn": (10, "PostgreSQL", partial(thread, "turn"), MOST_ADDED // 2),
@@ -129,6 +169,7 @@ CALLS: dict[str, tuple[int, str, Callable[[str, int], Awaitable[Call]], float]] 
     "agents: read the last item": (10, "Redis", partial(agent_session, "last"), math.inf),
     "agents: read all items": (10, "Redis", partial(agent_session, "all"), math.inf),
     "json: put": (40, "Redis", json_put, math.inf),
+    f"asyncio: get {IN_FLIGHT} items at once": (20, "bare connections", concurrent_gets, math.inf),
 }
 
 
@@ -143,7 +184,7 @@ async def repeat(call: Call, most: float, duration_ms: float) -> tuple[int, int]
 
 async def main() -> None:
     # The tables of the TypeScript packages have the same names, and other columns.
-    postgres.execute("CREATE SCHEMA python")
+    postgres.execute("CREATE SCHEMA IF NOT EXISTS python")
     postgres.execute("SET search_path = python")
     savers["PostgreSQL"].setup()
     stores["PostgreSQL"].setup()

@@ -2,6 +2,7 @@
 // Each function below stores a call's data, and returns the call. A call returns the rows of its result, if it has any.
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
+import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
 
@@ -19,12 +20,13 @@ import { HoldfastSaver, HoldfastStore } from '../dist/esm/langgraph/index.js'
 import { Holdfast } from '../dist/esm/node.js'
 import { HoldfastSession } from '../dist/esm/openai-agents/index.js'
 import { now } from './clock.js'
+import { createChatTables, postgresRoute } from './postgres-route.js'
 
-const TEXT = 'The quick brown fox jumps over the lazy dog. '.repeat(10)
+const MESSAGE_CHARACTERS = 450
 const MOST_ADDED = 10 // Calls that add to one chat, which would otherwise outgrow its size.
 const BATCH = 100
 
-const [holdfast_port, postgres_port, redis_port] = process.argv.slice(2)
+const [textFile, holdfast_port, postgres_port, redis_port] = process.argv.slice(2)
 const connectionString = `postgres://bench@127.0.0.1:${postgres_port}/postgres`
 const hf = new Holdfast({ endpoints: [`http://127.0.0.1:${holdfast_port}`] })
 const postgres = new pg.Pool({ connectionString })
@@ -33,8 +35,12 @@ const savers = { Holdfast: new HoldfastSaver(hf), PostgreSQL: new PostgresSaver(
 const stores = { Holdfast: new HoldfastStore(hf), PostgreSQL: PostgresStore.fromConnString(connectionString) }
 const webStores = { Holdfast: new WebStore(hf), Redis: new RedisStore({ client: redis }) }
 
+const texts = readFileSync(textFile, 'utf8').match(new RegExp(`.{${MESSAGE_CHARACTERS}}`, 'gs'))
+let n_texts = 0
+const nextText = () => texts[n_texts++ % texts.length]
+
 const range = (count, make) => Array.from({ length: count }, (_, i) => make(i))
-const messages = (count) => range(count, (i) => ({ role: i % 2 ? 'assistant' : 'user', content: `${i} ${TEXT}` }))
+const messages = (count) => range(count, (i) => ({ role: i % 2 ? 'assistant' : 'user', content: nextText() }))
 const uiMessages = (count) =>
   messages(count).map(({ role, content }) => ({ id: randomUUID(), role, parts: [{ type: 'text', text: content }] }))
 
@@ -43,7 +49,7 @@ const isEmpty = (...name) => !filled.has(name.join()) && filled.add(name.join())
 
 async function thread(system, size) {
   const graph = new StateGraph(MessagesAnnotation)
-    .addNode('answer', () => ({ messages: [{ role: 'assistant', content: TEXT }] }))
+    .addNode('answer', () => ({ messages: [{ role: 'assistant', content: nextText() }] }))
     .addEdge(START, 'answer')
     .compile({ checkpointer: savers[system] })
   const config = { configurable: { thread_id: randomUUID() } }
@@ -56,7 +62,7 @@ async function thread(system, size) {
 
 async function memories(system, size) {
   const [store, namespace] = [stores[system], ['typescript', `user${size}x`]]
-  const put = (key) => store.put(namespace, String(key), { text: TEXT })
+  const put = (key) => store.put(namespace, String(key), { text: nextText() })
   if (isEmpty('store', system, size)) {
     for (let at = 0; at < size; at += BATCH) await Promise.all(range(BATCH, (i) => put(at + i)))
   }
@@ -100,8 +106,18 @@ async function agentSession(system, size) {
   }
 }
 
-function holdfastChats(user_id) {
-  const handler = chatHandler(hf, { agent_id: 'bench', user: () => user_id })
+const holdfastRoute = (user_id) => ({
+  handler: chatHandler(hf, { agent_id: 'bench', user: () => user_id }),
+  async fill(chat, all) {
+    const events = all.map((data) => ({ type: 'message', data }))
+    for (let at = 0; at < events.length; at += BATCH)
+      await hf.sessions.append(chat, events.slice(at, at + BATCH), { create: { agent_id: 'bench', user_id } })
+  },
+})
+
+/** A page's calls, which are the same for both routes. */
+function chatsOf(system, user_id) {
+  const { handler, fill } = system === 'Holdfast' ? holdfastRoute(user_id) : postgresRoute(postgres, user_id)
   const fetch = (url, init) => handler(new Request(url, init))
   const entriesOf = async (query, init) => {
     const response = await fetch(`http://app/?${new URLSearchParams(query)}`, init)
@@ -109,43 +125,16 @@ function holdfastChats(user_id) {
     return (await response.json()).entries
   }
   return {
-    async fill(chat, all) {
-      const events = all.map((data) => ({ type: 'message', data }))
-      for (let at = 0; at < events.length; at += BATCH)
-        await hf.sessions.append(chat, events.slice(at, at + BATCH), { create: { agent_id: 'bench', user_id } })
-    },
+    fill,
     send(chat, seq, message) {
       const body = JSON.stringify({ trigger: 'submit-message', messages: [message] })
       const headers = { 'content-type': 'application/json' }
       return entriesOf({ chat, from_seq: seq, seen_seq: seq }, { method: 'POST', headers, body })
     },
     load: async (chat, from_seq) => (await entriesOf({ chat, from_seq })).filter(({ seq }) => seq > from_seq),
-    async search(word) {
-      const hits = []
-      for await (const hit of new HoldfastChats({ api: 'http://app/', fetch }).search(word)) hits.push(hit)
-      return hits
-    },
+    search: (word) => Array.fromAsync(new HoldfastChats({ api: 'http://app/', fetch }).search(word)),
   }
 }
-
-/** The AI SDK has no store. This is the least that an application needs: a table, and one statement for each call. */
-function postgresChats(user_id) {
-  const query = async (text, ...values) => Response.json((await postgres.query(text, [user_id, ...values])).rows).json()
-  const add = (chat, seq, all) =>
-    query(
-      'INSERT INTO messages SELECT $1, $2, $3 + n, data FROM json_array_elements($4) WITH ORDINALITY AS t (data, n)',
-      ...[chat, seq, JSON.stringify(all)],
-    )
-  return {
-    fill: (chat, all) => add(chat, 0, all),
-    send: (chat, seq, message) => add(chat, seq, [message]),
-    load: (chat, seq) =>
-      query('SELECT data FROM messages WHERE user_id = $1 AND chat = $2 AND seq > $3 ORDER BY seq', chat, seq),
-    search: (word) => query('SELECT chat FROM messages WHERE user_id = $1 AND data::text ILIKE $2', `%${word}%`),
-  }
-}
-
-const chatsOf = (system, user_id) => (system === 'Holdfast' ? holdfastChats : postgresChats)(user_id)
 
 async function fillChats(chats, count, size) {
   const ids = range(count, () => randomUUID())
@@ -211,9 +200,7 @@ async function prepare(name, system, size) {
 
 await savers.PostgreSQL.setup()
 await stores.PostgreSQL.setup()
-await postgres.query(
-  'CREATE TABLE messages (user_id text, chat text, seq int, data json, PRIMARY KEY (user_id, chat, seq))',
-)
+await createChatTables(postgres)
 console.log(JSON.stringify(Object.entries(CALLS).map(([name, [usual, rival]]) => [name, usual, rival])))
 let run
 for await (const line of createInterface({ input: process.stdin })) {

@@ -3,7 +3,7 @@
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 work=$(mktemp -d "$parent/bench-compare-XXXXXX")
-declare -a pids=() api=() peer=()
+declare -a pids=() earlier_pids=() api=() peer=()
 system=
 daemon= # The holdfastd to run. If empty, the one from --build.
 postgres_pid=
@@ -63,6 +63,7 @@ end_rgw() {
 }
 clean_up() {
     end_streams
+    pids+=("${earlier_pids[@]}")
     end_nodes KILL
     end_postgres
     end_redis
@@ -176,6 +177,14 @@ start_fresh() {
     fi
 }
 
+# Start three nodes of --earlier that run until the end, beside those of a later start_fresh.
+start_earlier_nodes() {
+    mkdir "$work/earlier"
+    work=$work/earlier daemon=$earlier/holdfastd start_fresh holdfast
+    earlier_endpoints=$holdfast_endpoints earlier_follower_port=$(follower_port) earlier_pids=("${pids[@]}")
+    pids=()
+}
+
 current_term() { "$build/holdfast" -e "$holdfast_endpoints" status -o json | sed -n 's/.*"term": *\([0-9]*\).*/\1/p'; }
 
 # Print the number of the leader, from 1 to 3.
@@ -196,6 +205,8 @@ leader() {
     [[ $name =~ ^[123]$ ]] || die "$system has no leader"
     echo "$name"
 }
+
+follower_port() { echo "${api[$(leader) % 3 + 1]}"; }
 
 open_connections() { curl -sf -m 5 "http://127.0.0.1:${api[1]}/metrics" | sed -n 's/^holdfast_http_connections \([0-9]*\)$/\1/p'; }
 

@@ -23,6 +23,16 @@ build_earlier_client() {
     "$top/clients/typescript/node_modules/.bin/tsc" --project "$work/client" --noCheck --noResolve --declaration false >&2
 }
 
+# Make $work/clients a copy of the clients of --earlier-client that has the current benchmarks. Each benchmark loads the
+# client beside it.
+combine_earlier_clients() {
+    build_earlier_client
+    git -C "$top" archive "$earlier_client" clients/python/src | tar -x -C "$work"
+    mv "$work/client" "$work/clients/typescript"
+    rm -rf "$work/clients/typescript/bench"
+    (cd "$top" && find clients/{python,typescript}/bench -name node_modules -prune -o -type f -exec cp --parents -t "$work" {} +)
+}
+
 # package_version DIRECTORY DEPENDENCY: print the version of DEPENDENCY that DIRECTORY/package.json requires.
 package_version() { node -p 'require(process.argv[1]).dependencies[process.argv[2]]' "$1/package.json" "$2"; }
 

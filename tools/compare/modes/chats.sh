@@ -3,18 +3,21 @@
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 bench=$top/clients/typescript/bench/chats
-rows=('first token, median, ms' 'first token, p99, ms' 'CPU time per answer: nodes, ms' 'route, ms' 'worker, ms'
-    'the framework without Holdfast, ms' 'memory: route, MiB' 'worker, MiB')
+rows=('first token, median, ms' 'first token, longest, ms' 'CPU time per answer: nodes, ms' 'route, ms' 'worker, ms' 'total, ms'
+    'memory: route, MiB' 'worker, MiB' 'without Holdfast: first token, median, ms' 'without Holdfast: first token, longest, ms'
+    'without Holdfast: CPU time per answer, ms' 'without Holdfast: memory, MiB')
 declare -A titles=([ai]='TypeScript, AI SDK' [pydantic-ai]='Python, Pydantic AI' [langgraph]='Python, LangGraph')
 
 # measure_chats PART: measure one round on a new cluster.
 measure_chats() {
-    local port words=("$python" "$top/clients/python/bench/chats.py" "$1")
+    local port server_port words=("$python" "$top/clients/python/bench/chats.py" "$1")
     [ "$1" != ai ] || words=(node "$bench/stack.js")
     start_fresh holdfast
     take_port port
+    take_port server_port
     HOLDFAST_ENDPOINTS=$holdfast_endpoints PYTHONPATH=$top/clients/python/src \
-        node "$bench/measure.js" "$(IFS=, && echo "${pids[*]}")" "$port" "$answers" "$seconds" "${words[@]}" >>"$work/$1.figures"
+        node "$bench/measure.js" "$(IFS=, && echo "${pids[*]}")" "$port" "$server_port" "$answers" "$seconds" "${words[@]}" \
+        >>"$work/$1.figures"
     say "$1: $(tail -n 1 "$work/$1.figures")"
     end_nodes KILL 2>/dev/null # Hide the shell's messages about killed jobs.
 }
@@ -29,7 +32,7 @@ print_chats() {
         printf '\n| %s |' "${rows[row]}"
         for part in "$@"; do printf ' %s |' "$(median_and_range "$work/$part.figures" $((row + 1)) 1)"; done
     done
-    printf '\n\nMedians and ranges of %s rounds. An answer has 20 tokens in %s s.\n' "$rounds" "$seconds"
+    printf '\n\nMedians and ranges of %s rounds. An answer has 400 tokens in %s s.\n' "$rounds" "$seconds"
 }
 
 run_chats() {

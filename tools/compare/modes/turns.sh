@@ -31,7 +31,12 @@ choose_rows() {
 # --- Holdfast -------------------------------------------------------------------------------------
 
 start_turns_holdfast() { build=${row_builds[row]} start_nodes holdfast; }
-stop_turns_holdfast() { end_nodes TERM; }
+
+# stop_turns_SYSTEM stops the servers, and sets end_us to each one's CPU time before its shutdown.
+stop_turns_holdfast() {
+    end_us=$(each_server_us)
+    end_nodes TERM
+}
 
 bench_turns() {
     local -a flags
@@ -53,10 +58,10 @@ fill_holdfast() {
     stop_turns_holdfast
 }
 
-# load_turns_SYSTEM prints "TURNS RATE P50 P99", and sets start_us to the servers' CPU time before the first turn.
+# load_turns_SYSTEM prints "TURNS RATE P50 P99", and sets start_us to each server's CPU time before the first turn.
 load_turns_holdfast() {
     local line
-    start_us=$(ticks_us 14 "${pids[@]}")
+    start_us=$(each_server_us)
     line=$(bench_turns --duration "$seconds") || die 'the turns failed'
     [[ $line =~ \"rate_per_s\":([^,]*).*\"p50\":([^,]*).*\"p99\":([^,]*).*\"turns\":([0-9]*) ]] || die "cannot parse: $line"
     echo "${BASH_REMATCH[4]} ${BASH_REMATCH[*]:1:3}"
@@ -91,6 +96,7 @@ stop_turns_postgres() {
     ask_postgres 'CHECKPOINT'
     psql_bench -c 'SET synchronous_commit = remote_apply' -c "SELECT pg_logical_emit_message(true, 'bench', '')" >/dev/null
     postgres_port=$standby_port ask_postgres 'CHECKPOINT'
+    end_us=$(each_server_us)
     end_postgres
 }
 
@@ -106,18 +112,21 @@ secure_postgres() {
 }
 
 fill_postgres() {
+    command -v zstd >/dev/null || die 'zstd is missing (apt-get install zstd)'
     export PGPASSWORD=${PGPASSWORD:-$(openssl rand -hex 16)}
     create_postgres --locale=C --data-checksums
     (postgres_program postgres --single -D "$work/postgres/data" postgres <<<"ALTER ROLE bench PASSWORD '$PGPASSWORD'" >>"$work/postgres.log" 2>&1)
     secure_postgres
     cat "$turn_files/postgresql.conf" >>"$work/postgres/data/postgresql.conf"
+    mkdir "$work/postgres"/{data,standby}.archive
+    chown --reference="$work/postgres" "$work/postgres"/*.archive
     install -m 644 "$turn_files"/{turn,expire}.sql "$work/postgres" # The user postgres can read these copies.
     run_postgres
     start_standby
     psql_bench -v ON_ERROR_STOP=1 -f "$turn_files/tables.sql"
     "$build/holdfast-bench" --print-text | fold -w 2248 | sed -n "1,${turn_texts}p" | ask_postgres 'COPY texts (words) FROM STDIN'
     psql_bench -v ON_ERROR_STOP=1 -v sessions="${row_sessions[row]}" -v texts=$turn_texts -f "$turn_files/fill.sql"
-    row_titles[row]="PostgreSQL $(postgres_version), synchronous standby"
+    row_titles[row]="PostgreSQL $(postgres_version), synchronous standby, WAL archive"
     echo 0 >"$work/postgres/turns"
     stop_turns_postgres
 }
@@ -127,25 +136,19 @@ pgbench_turns() {
     postgres_program pgbench -h 127.0.0.1 -p "$postgres_port" -U bench -n -M prepared "$@" postgres >>"$work/pgbench.log" 2>&1
 }
 
-# Save the pids of the primary's child processes, except autovacuum workers and psql's backend, in $work/processes.
-# Fails if pgbench has not sent a statement yet, because it may then still be connecting.
-postgres_processes() {
-    ask_postgres "SELECT pid FROM pg_stat_activity WHERE application_name <> 'psql' AND backend_type <> 'autovacuum worker'
-        AND EXISTS (SELECT FROM pg_stat_activity WHERE application_name = 'pgbench' AND query <> '')" | grep . >"$work/processes"
-}
+# Fails until pgbench has sent a statement, because it may still be connecting.
+has_pgbench_begun() { ask_postgres "SELECT 1 FROM pg_stat_activity WHERE application_name = 'pgbench' AND query <> ''" | grep .; }
 
 # Run one round of turns with pgbench. pgbench needs seconds to connect, so timing begins only once it has connected.
 # SIGALRM then ends pgbench normally, as if its time were up. A turn is counted only if its answer was stored.
 load_turns_postgres() {
     local before after clients expiry
-    local -a processes
     before=$(<"$work/postgres/turns")
     pgbench_turns -f "$work/postgres/turn.sql" -T $((seconds + 600)) -c $turn_clients -l --log-prefix "$work/postgres/latency" -D n=0 \
         -D clients=$turn_clients -D texts=$turn_texts -D sessions=$((row_sessions[row] + before / 10)) &
     clients=$!
-    await 'pgbench did not connect' "$work/pgbench.log" postgres_processes
-    mapfile -t processes <"$work/processes"
-    start_us=$(($(ticks_us 14 "$postgres_pid" "$standby_pid" "${processes[@]}") + $(ticks_us 16 "$postgres_pid")))
+    await 'pgbench did not connect' "$work/pgbench.log" has_pgbench_begun
+    start_us=$(each_server_us)
     pgbench_turns -f "$work/postgres/expire.sql" -T "$seconds" &
     expiry=$!
     sleep "$seconds"
@@ -167,7 +170,7 @@ state_files_of_postgres() { find "$work/postgres"/{data,standby}/base -type f -p
 sizes_of_postgres() {
     local tables
     tables=$(directory_bytes "$work/postgres/data/base")
-    echo "$tables $tables 0"
+    echo "$tables $tables $(($(directory_bytes "$work/postgres"/{data,standby}.archive) / 2))"
 }
 
 # --- Rounds ---------------------------------------------------------------------------------------
@@ -196,11 +199,32 @@ ticks_us() {
         awk -v field="$1" -v hertz="$(getconf CLK_TCK)" '{n += $field + $(field + 1)} END {printf "%.0f\n", n * 1e6 / hertz}'
 }
 
-# Run one round of $row, and append nine figures to its file: the rate, p50 and p99; the CPU time per turn in us of the
-# servers and of the load generator; and, in kB per turn and replica, the disk writes and the growth of the pages in use,
-# of the files and of the archive.
+# Print the CPU time of each running server in microseconds, including that of its running and exited children.
+each_server_us() {
+    local pid children
+    for pid in "${pids[@]}" $postgres_pid $standby_pid; do
+        read -ra children <<<"$(<"/proc/$pid/task/$pid/children")"
+        # A child may exit meanwhile. Its time then belongs to its parent, which is read last.
+        { env -C /proc cat "${children[@]/%//stat}" "$pid/stat" 2>/dev/null || true; } |
+            awk -v hertz="$(getconf CLK_TCK)" '{n += $14 + $15 + $16 + $17} END {printf "%.0f ", n * 1e6 / hertz}'
+    done
+}
+
+# Given $1, the CPU time of all servers from their start to their exit, print that of the round as "ALL BUSIEST". Only the
+# sum of the shutdowns is known, so each server is charged an equal share of it.
+round_us() {
+    awk -v total="$1" '{
+        n = NF / 2
+        for (i = 1; i <= n; i++) {start += $i; end += $(n + i); if ($(n + i) - $i > most) most = $(n + i) - $i}
+        printf "%.0f %.0f\n", total - start, most + (total - end) / n
+    }' <<<"$start_us $end_us"
+}
+
+# Run one round of $row, and append ten figures to its file: the rate, p50 and p99; the CPU time per turn in us of the
+# servers, of the busiest one and of the load generator; and, in kB per turn and replica, the disk writes and the growth of
+# the pages in use, of the files and of the archive.
 measure_row() {
-    local name=${row_systems[row]} sectors start_us began_us loaded_us effort sizes
+    local name=${row_systems[row]} sectors start_us end_us began_us loaded_us effort sizes
     "state_files_of_$name" | xargs -0 cat >/dev/null # Warm the page cache, as on a long-running server.
     "start_turns_$name"
     sync -f "$work"
@@ -209,14 +233,15 @@ measure_row() {
     "load_turns_$name" >"$work/result"
     loaded_us=$(ticks_us 16 $$)
     "stop_turns_$name"
-    effort="$(($(ticks_us 16 $$) - loaded_us - start_us)) $((loaded_us - began_us))"
+    effort="$(round_us $(($(ticks_us 16 $$) - loaded_us))) $((loaded_us - began_us))"
     sync -f "$work"
     effort+=" $((512 * ($(sectors_written) - sectors) / copies[$name]))"
     sizes=$(<"$work/row$row.sizes")
     "sizes_of_$name" >"$work/row$row.sizes"
     echo "$(<"$work/result") $effort $sizes $(<"$work/row$row.sizes")" | awk '{
         kb = 1000 * $1
-        printf "%.0f %.1f %.1f %.0f %.0f %.1f %.2f %.2f %.2f\n", $2, $3, $4, $5 / $1, $6 / $1, $7 / kb, ($11 - $8) / kb, ($12 - $9) / kb, ($13 - $10) / kb
+        printf "%.0f %.1f %.1f %.0f %.0f %.0f ", $2, $3, $4, $5 / $1, $6 / $1, $7 / $1
+        printf "%.1f %.2f %.2f %.2f\n", $8 / kb, ($12 - $9) / kb, ($13 - $10) / kb, ($14 - $11) / kb
     }' >>"$work/row$row.figures"
     say "${row_titles[row]}, $((8 * row_sessions[row])) events: $(tail -n 1 "$work/row$row.figures")"
 }
@@ -234,13 +259,13 @@ turn_cell() {
 
 print_turns() {
     local row column
-    local -a places=('' 0 1 1 0 0 1 2 2 2) units=('' '' ms ms us us KB KB KB KB)
+    local -a places=('' 0 1 1 0 0 0 1 2 2 2) units=('' '' ms ms us us us KB KB KB KB)
     describe_machine
-    printf '\n| system | events before | turns/s | p50 | p99 | CPU time of the servers | of the load generator | written | kept '
-    printf '| file growth | local archive |\n|%s\n' "$(printf ' --- |%.0s' {1..11})"
+    printf '\n| system | events before | turns/s | p50 | p99 | CPU time of the servers | of the busiest one | of the load generator | written | kept '
+    printf '| file growth | local archive |\n|%s\n' "$(printf ' --- |%.0s' {1..12})"
     for row in "${!row_titles[@]}"; do
         printf '| %s | %s |' "${row_titles[row]}" $((8 * row_sessions[row]))
-        for column in {1..9}; do turn_cell "$column" "${places[column]}" "${units[column]}"; done
+        for column in {1..10}; do turn_cell "$column" "${places[column]}" "${units[column]}"; done
         echo
     done
     for row in "${!row_titles[@]}"; do

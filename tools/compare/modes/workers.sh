@@ -3,7 +3,13 @@
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 client=$top/clients/typescript
-queues=(holdfast holdfast-prefetch holdfast-effects graphile graphile-batched bullmq)
+
+choose_queues() {
+    local all=holdfast,holdfast-prefetch,holdfast-effects${earlier:+,earlier,earlier-prefetch,earlier-effects},graphile,graphile-batched,bullmq
+    [ "${earlier:+set}" = "${earlier_client:+set}" ] || die '--earlier and --earlier-client must be given together'
+    [[ ,${parts:=$all} =~ ^(,(${all//,/|}))+$ ]] || die "--parts $parts is not a list of these: $all"
+    IFS=, read -ra queues <<<"$parts"
+}
 
 install_queues() {
     local program
@@ -13,10 +19,30 @@ install_queues() {
     install_client "$client/bench"
 }
 
-# Measure the task queue $1 at the address $2, and append the result to $work/$1.figures.
+# Let only the nodes $@ run, so that the background work of other nodes does not disturb a measurement.
+run_only() {
+    kill -STOP "${pids[@]}" "${earlier_pids[@]}"
+    [ $# -eq 0 ] || kill -CONT "$@"
+}
+
+await_endpoints() {
+    local endpoint
+    for endpoint in ${1//,/ }; do await "$endpoint was not ready" /dev/null curl -sf -m 2 "$endpoint/readyz"; done
+}
+
+# Measure the task queue $1, and append the result to $work/$1.figures.
 measure_queue() {
-    node "$client/bench/measure.js" speed "$1" "$2" "$tasks" "$seconds" >>"$work/$1.figures"
+    local address bench=$client/bench
+    case $1 in
+    holdfast*) address=$holdfast_endpoints && run_only "${pids[@]}" ;;
+    earlier*) address=$earlier_endpoints bench=$work/clients/typescript/bench && run_only "${earlier_pids[@]}" ;;
+    graphile*) address=postgres://bench@127.0.0.1:$postgres_port/postgres && run_only ;;
+    bullmq) address=redis://127.0.0.1:$redis_port && run_only ;;
+    esac
+    [[ $address != http* ]] || await_endpoints "$address"
+    node "$bench/measure.js" speed "${1/earlier/holdfast}" "$address" "$tasks" "$seconds" >>"$work/$1.figures"
     say "$1: $(tail -n 1 "$work/$1.figures")"
+    [[ $1 != graphile* ]] || ask_postgres CHECKPOINT
 }
 
 print_queues() {
@@ -25,15 +51,18 @@ print_queues() {
         [holdfast]='Holdfast, 3 nodes'
         [holdfast-prefetch]='the same, with a prefetch of 192'
         [holdfast-effects]='the same, without prefetch, and each task writes an item'
+        [earlier]='the earlier build and client'
+        [earlier-prefetch]='the earlier ones, with a prefetch of 192'
+        [earlier-effects]='the earlier ones, without prefetch, and each task writes an item'
         [graphile]="Graphile Worker $(package_version "$client/bench" graphile-worker), PostgreSQL $(postgres_version) with a synchronous standby"
         [graphile-batched]='the same, with batching'
         [bullmq]="BullMQ $(package_version "$client/bench" bullmq), one Redis $(redis-server --version | sed 's/.* v=\([0-9]*\).*/\1/')"
     )
-    printf '\n| one worker process, concurrency 64, medians of %s rounds | tasks per second | relative to BullMQ | from creating to starting: median | p99 |\n' "$rounds"
+    printf '\n| one worker process, concurrency 64, medians of %s rounds | tasks per second | relative to the last row | from creating to starting: median | p99 |\n' "$rounds"
     printf '| --- | --- | --- | --- | --- |\n'
     for queue in "${queues[@]}"; do
         printf '| %s | %s | %s | %.1f ms | %.1f ms |\n' "${titles[$queue]}" "$(median_and_range "$work/$queue.figures" 1)" \
-            "$(ratio_and_range "$work/$queue.figures" "$work/bullmq.figures" 1)" \
+            "$(ratio_and_range "$work/$queue.figures" "$work/${queues[-1]}.figures" 1)" \
             "$(figure "$work/$queue.figures" 2)" "$(figure "$work/$queue.figures" 3)"
     done
 }
@@ -45,28 +74,26 @@ print_worker_memory() {
 }
 
 run_workers() {
-    local round node queue
+    local round queue
+    choose_queues
     install_queues
     start_postgres
     start_standby
     start_redis
+    if [ -n "$earlier" ]; then
+        combine_earlier_clients
+        start_earlier_nodes
+    fi
     start_fresh holdfast
     describe_machine
     describe_node
     for round in $(seq "$rounds"); do
         say "round $round of $rounds: tasks per second, and the median and p99 of the delay"
-        for queue in holdfast holdfast-prefetch holdfast-effects; do
-            measure_queue $queue "$holdfast_endpoints"
-        done
-        kill -STOP "${pids[@]}" # Freeze Holdfast, so its background work does not disturb the other queues.
-        for queue in graphile graphile-batched; do
-            measure_queue $queue "postgres://bench@127.0.0.1:$postgres_port/postgres"
-            ask_postgres CHECKPOINT
-        done
-        measure_queue bullmq "redis://127.0.0.1:$redis_port"
-        kill -CONT "${pids[@]}"
-        for node in 1 2 3; do wait_ready $node; done
+        for queue in "${queues[@]}"; do measure_queue "$queue"; done
     done
     print_queues
+    [[ ,$parts, = *,holdfast,* ]] || return 0
+    run_only "${pids[@]}"
+    await_endpoints "$holdfast_endpoints"
     print_worker_memory
 }

@@ -16,6 +16,7 @@ _tables: dict[Callable[..., Rows], tuple[str, ...]] = {}
 ETCD = r"etcd \d+\.\d+\.\d+"
 POSTGRES = r"PostgreSQL \d+"
 BOTH = ("Holdfast", "PostgreSQL")
+TURNS_ROWS = ("Holdfast, 3 nodes", "PostgreSQL")
 NODE, PYTHON, REDIS = "Holdfast, Node.js", "Holdfast, Python", "Redis, Node.js"
 LOADS = (
     "put, 1 client",
@@ -69,6 +70,11 @@ def _large_systems(output: Output) -> tuple[str, str]:
     return "Holdfast", output.find(rf"{POSTGRES}\.\d+")
 
 
+def _rounds(output: Output) -> str:
+    count = output.find(r"of (\d+) (?:alternating )?rounds")
+    return "one run" if count == "1" else f"{count} rounds"
+
+
 def _summary(values: list[float], places: int) -> str:
     return figure([statistics.median(values), min(values), max(values)], places)
 
@@ -92,7 +98,7 @@ def _in_ms(cell: str) -> str:
 def overview(*outputs: Output) -> Rows:
     turns, steps, workers, steady, failover = outputs
     yield "measurement", "Holdfast", "alternative"
-    ours, theirs = (turns.cell(system, "turns/s") for system in BOTH)
+    ours, theirs = (turns.cell(system, "turns/s") for system in TURNS_ROWS)
     yield "chat turns (question and answer) per second", ours, f"PostgreSQL: {theirs}"
     ours, theirs = (steps.cell(system, "64 tasks") for system in ("Holdfast", "Restate"))
     yield "durable steps per second", ours, f"Restate: {theirs}"
@@ -135,32 +141,35 @@ def answers(bursts: Output, steady: Output) -> Rows:
 @from_parts("chats")
 def chats(output: Output) -> Rows:
     stacks = "TypeScript, AI SDK", "Python, Pydantic AI", "Python, LangGraph"
-    yield "1000 answers streaming, three rounds", *stacks
+    yield f"{output.find(r'\d+ answers streaming')}, {_rounds(output)}", *stacks
     for title, row, places in (
         ("first token, ms", "first token, median", 0),
-        ("its p99, ms", "first token, p99", 0),
-        ("CPU time per answer in the route, ms", "route, ms", 1),
-        ("in the worker, ms", "worker, ms", 1),
-        ("in the three nodes, ms", "CPU time per answer: nodes", 1),
-        ("in the framework without Holdfast, ms", "the framework", 1),
+        ("first token without Holdfast, ms", "without Holdfast: first token, median", 0),
+        ("CPU time per answer in the route, ms", "route, ms", 0),
+        ("in the worker, ms", "worker, ms", 0),
+        ("in the three nodes, ms", "CPU time per answer: nodes", 0),
+        ("in all of these, ms", "total, ms", 0),
+        ("CPU time per answer without Holdfast, ms", "without Holdfast: CPU", 0),
         ("the worker's memory, MiB", "worker, MiB", 0),
+        ("the server's memory without Holdfast, MiB", "without Holdfast: memory", 0),
     ):
         yield title, *(output.cell(row, stack, places) for stack in stacks)
 
 
 @from_parts("turns")
 def turns(output: Output) -> Rows:
-    events = output.cell("Holdfast", "events before")
-    title = f"64 clients, {events} events already stored, three rounds"
-    yield title, "Holdfast", f"{output.find(POSTGRES)} with a synchronous standby"
+    events, seconds = output.cell(TURNS_ROWS[0], "events before"), output.find(r"rounds of (\d+ s)")
+    title = f"64 clients, {events} events already stored, {_rounds(output)} of {seconds}"
+    yield title, "Holdfast", f"{output.find(POSTGRES)} with a synchronous standby and an archive"
     for title, column, places, divisor in (
         ("turns per second", "turns/s", 0, 1),
         ("p99 of a turn, ms", "p99", 0, 1),
         ("the servers' CPU time per turn, ms", "CPU time of the servers", 2, 1000),
+        ("CPU time per turn on the busiest server, ms", "of the busiest one", 2, 1000),
         ("written to disk per turn and copy, KB", "written", 1, 1),
         ("stored in the first minutes per turn and copy, KB", "kept", 2, 1),
     ):
-        yield title, *(output.cell(system, column, places, divisor) for system in BOTH)
+        yield title, *(output.cell(system, column, places, divisor) for system in TURNS_ROWS)
 
 
 @from_parts("large")
@@ -230,7 +239,7 @@ def pull(output: Output) -> Rows:
 @from_parts("workers")
 def tasks(output: Output) -> Rows:
     delay = "from creation to start: median, p99"
-    yield "one Node.js process, concurrency 64", "tasks per second", delay
+    yield f"one Node.js process, concurrency 64, {_rounds(output)}", "tasks per second", delay
     for title, row in (
         ("Holdfast", "Holdfast"),
         ("with a [prefetch](workers.md#throughput) of 192", "the same, with a prefetch of 192"),
@@ -476,6 +485,14 @@ def search(output: Output) -> Rows:
             cells = (output.cell(f"{count}{kind} | {system}", x, 1) for system, x in columns)
             recalls = (output.numbers(f"{count}{kind} | {system}", "recall")[0] for system in BOTH)
             yield figure([count]) + kind, *cells, " and ".join(f"{x:.2f}" for x in recalls)
+
+
+@from_parts("integrations")
+def asyncio_requests(output: Output) -> Rows:
+    row = "asyncio: get 20 items at once | Python | 1 |"
+    sides = (output.cell(row, f"{side}: in the client", 2) for side in ("Holdfast", "rival"))
+    yield "the client's CPU time, ms", "`AsyncHoldfast`", "bare asyncio connections", "ratio"
+    yield "20 GETs at once", *sides, output.cell(row, "in the client, Holdfast / rival", 1)
 
 
 @from_parts("large")
