@@ -68,6 +68,13 @@ enum status scope_sessions(struct input *input, struct slice user_id)
                                "user_id parameter to your id");
 }
 
+enum status scope_tasks(struct input *input)
+{
+    return is_whole(input->request)
+               ? STATUS_OK
+               : refuse(input, "listing tasks requires permission to read the entire namespace");
+}
+
 enum status scope_changes(struct input *input, struct slice *prefix, struct slice user_id)
 {
     static const char items[] = "items/";

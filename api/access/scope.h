@@ -20,6 +20,9 @@ MUST_USE enum status scope_items(struct input *input, struct slice prefix);
 /* With partial rights, reject a session list unless its filter @user_id is the caller's id. */
 MUST_USE enum status scope_sessions(struct input *input, struct slice user_id);
 
+/* With partial rights, reject a task list. */
+MUST_USE enum status scope_tasks(struct input *input);
+
 /* With partial rights, reject a change feed unless @prefix (a resource path) and @user_id limit
  * it to what the caller may read. If @user_id is the caller, @prefix defaults to "sessions/". */
 MUST_USE enum status scope_changes(struct input *input, struct slice *prefix, struct slice user_id);

@@ -7,6 +7,7 @@
 
 #include "api/input/input.h"
 #include "storage/schema/command.h"
+#include "storage/state/view.h"
 
 /* agent_bulk.c */
 void agent_retry(struct request *request);
@@ -47,6 +48,8 @@ void steps_list(struct request *request);
 
 /* task_reads.c */
 void tasks_list(struct request *request);
+/* A read for transactions, like the *_from functions of api/data/handlers.h. */
+void tasks_list_from(struct request *request, struct view *view);
 void task_get(struct request *request);
 
 /* tasks.c */

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "api/access/access.h"
+#include "api/access/scope.h"
 #include "api/input/consistency.h"
 #include "api/input/cursor.h"
 #include "api/input/params.h"
@@ -256,6 +257,9 @@ static enum status read_list(struct input *input, void *data)
     enum status status = input_allow(input, names);
 
     if (status == STATUS_OK) {
+        status = scope_tasks(input); /* Unlike this route, a transaction admits partial rights. */
+    }
+    if (status == STATUS_OK) {
         status = page_query_read(input, ORDER_DESC, &list->query);
     }
     if (status == STATUS_OK) {
@@ -306,10 +310,10 @@ static void answer_list(struct request *request, struct view *view, void *data)
     }
 }
 
-static void run_list(struct request *request, struct view *view)
+void tasks_list_from(struct request *request, struct view *view)
 {
     struct task_list list = {0};
-    const struct page_list page_list = {.run = run_list,
+    const struct page_list page_list = {.run = tasks_list_from,
                                         .read = read_list,
                                         .answer = answer_list,
                                         .query = &list.query,
@@ -320,5 +324,5 @@ static void run_list(struct request *request, struct view *view)
 
 void tasks_list(struct request *request)
 {
-    run_list(request, NULL);
+    tasks_list_from(request, NULL);
 }

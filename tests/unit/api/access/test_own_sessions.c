@@ -175,6 +175,8 @@ static void a_transaction_does_not_lead_to_others(void **state)
            "{\"ops\":[{\"method\":\"POST\",\"path\":\"tasks\","
            "\"body\":{\"tasks\":[{\"agent_id\":\"a\"}]}}]}",
            403, "\"op\":0");
+    expect(f, "bob", "POST", NS "/transactions",
+           "{\"ops\":[{\"method\":\"GET\",\"path\":\"tasks?session_id=a\"}]}", 403, "\"op\":0");
 }
 
 static void each_user_has_items_of_his_own(void **state)

@@ -124,6 +124,7 @@ static void each_operation_of_a_transaction_is_judged(void **state)
     refuses(f, "POST", transactions, operation("DELETE", "sessions/s", ""));
     refuses(f, "POST", transactions, operation("GET", "items/cart2/b", ""));
     refuses(f, "POST", transactions, operation("GET", "items?prefix=c", ""));
+    refuses(f, "POST", transactions, operation("GET", "tasks", ""));
     (void)api_expect(f, "POST", transactions, "", operation("GET", "sessions/s", ""), 200,
                      "{\"status\":404}");
     (void)api_expect(f, "POST", transactions, "", operation("GET", "items?prefix=cart/", ""), 200,

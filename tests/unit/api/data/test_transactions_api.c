@@ -255,6 +255,27 @@ static void reads_alone_need_no_log(void **state)
     assert_int_equal(f->node->n_submissions, 0);
 }
 
+static void tasks_are_listed_only_among_reads(void **state)
+{
+    struct api_fixture *f = *state;
+
+    (void)api_expect(f, "POST", NS "/tasks", "",
+                     "{\"tasks\":[{\"id\":\"other\",\"agent_id\":\"a\"},{\"id\":\"later\","
+                     "\"agent_id\":\"a\",\"session_id\":\"s\",\"delay_ms\":3600000}]}",
+                     201, NULL);
+    f->node->n_submissions = 0;
+
+    (void)api_expect(f, "POST", T, "",
+                     "{\"ops\":[{\"method\":\"GET\",\"path\":\"sessions/s\"},"
+                     "{\"method\":\"GET\",\"path\":\"tasks?session_id=s\"}]}",
+                     200, "{\"status\":404},{\"status\":200,\"body\":{\"items\":[{\"id\":\"later\",");
+
+    assert_non_null(strstr(reply_body(f->last), "\"waiting\":{\"reason\":\"scheduled\""));
+    assert_null(strstr(reply_body(f->last), "\"other\""));
+    assert_int_equal(f->node->n_submissions, 0);
+    refuses_op(f, "{\"method\":\"GET\",\"path\":\"tasks\"}", "/ops/1/path");
+}
+
 static void reads_among_writes_see_what_was_written_before(void **state)
 {
     struct api_fixture *f = *state;
@@ -463,6 +484,7 @@ int main(void)
         TEST(a_skipped_operation_tells_what_is_there),
         TEST(only_conditions_are_skipped),
         TEST(reads_alone_need_no_log),
+        TEST(tasks_are_listed_only_among_reads),
         TEST(reads_among_writes_see_what_was_written_before),
         TEST(reads_have_rules_of_their_own),
         TEST(reads_are_bounded),
