@@ -52,6 +52,8 @@ export interface SendOptions extends ReadOptions, WriteOptions, RetryOptions {
   /** The caller needs only the outcome, so the body is not parsed unless a hook can see it. */
   ignoreBody?: boolean
   fallback?: Fallback
+  /** Replaces `JSON.parse` for the response's body. */
+  parse?: (text: string) => unknown
 }
 
 export const targetOf = (cluster: Cluster, path: string): string =>
@@ -90,10 +92,10 @@ function gateOf({ gates }: Cluster, { kind, wait_ms }: Operation, options: SendO
   return queue === 'none' || wait_ms ? undefined : gates[queue]
 }
 
-function decode(type: string, body: Uint8Array): unknown {
+function decode(type: string, body: Uint8Array, parse: SendOptions['parse'] = JSON.parse): unknown {
   if (type.startsWith('application/octet-stream')) return body
   if (body.length === 0) return undefined
-  return /^application\/([\w.-]+\+)?json/.test(type) ? JSON.parse(textOf(body)) : textOf(body)
+  return /^application\/([\w.-]+\+)?json/.test(type) ? parse(textOf(body)) : textOf(body)
 }
 
 /** Undefined if no node has sent it. */
@@ -102,10 +104,11 @@ function replyOf<Body>(
   path: string,
   { response, body }: { response: HttpResponse; body: Uint8Array },
   ignoresBody = false,
+  parse?: SendOptions['parse'],
 ): Reply<Body> | undefined {
   const { status, header } = response
   let value: unknown
-  const decoded = (): unknown => (value ??= decode(header('content-type') ?? '', body))
+  const decoded = (): unknown => (value ??= decode(header('content-type') ?? '', body, parse))
   try {
     if (!isFromNode(method, path, response, decoded)) return undefined
     return { status, header, body: (ignoresBody ? undefined : decoded()) as Body }
@@ -197,7 +200,8 @@ async function sendWithRetries<Body>(
       let outcome = await send(request, operation.wait_ms)
       if (!isFailure(outcome)) {
         const { response } = outcome
-        const reply = replyOf<Body>(request, path, outcome, options.ignoreBody && cluster.aroundRequest === undefined)
+        const ignoresBody = options.ignoreBody && cluster.aroundRequest === undefined
+        const reply = replyOf<Body>(request, path, outcome, ignoresBody, options.parse)
         if (reply !== undefined) {
           const change = changeIn(request, path, response, reply.body)
           if (change === undefined) return reply

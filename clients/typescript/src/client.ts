@@ -1,6 +1,6 @@
 import { Agents } from './agents.js'
 import * as is from './arguments.js'
-import type { Reply } from './call.js'
+import { bodyOf, type Reply } from './call.js'
 import type { Scope } from './cluster.js'
 import { followChanges, type ChangeFrame, type ChangeOptions } from './follow.js'
 import { INTERNALS, type Internals } from './internals.js'
@@ -40,7 +40,11 @@ export class Client {
     this.tasks = new Tasks(scope)
     this.agents = new Agents(scope)
     this.schedules = new Schedules(scope)
-    const internals: Internals = { commit: (steps) => commit(scope, steps, {}), hashing: scope.cluster.hashing }
+    const internals: Internals = {
+      commit: (steps) => commit(scope, steps, {}),
+      read: (operation, options) => bodyOf(scope, operation, options),
+      hashing: scope.cluster.hashing,
+    }
     Object.assign(this, { [INTERNALS]: internals })
   }
 

@@ -1,10 +1,14 @@
 // What the package's integrations use of a client besides its public methods.
+import type { SendOptions } from './call.js'
+import type { Operation } from './operation.js'
 import type { Platform } from './settings.js'
-import type { Step } from './transaction.js'
+import type { Step, TransactionResult } from './transaction.js'
 
 export interface Internals {
   /** Executes operations that are already encoded, as one transaction. */
-  commit(steps: readonly Step[]): Promise<unknown>
+  commit(steps: readonly Step[]): Promise<TransactionResult>
+  /** Sends a read, and returns the response's body. */
+  read<Body>(operation: Operation, options: SendOptions): Promise<Body>
   hashing: Platform['hashing']
 }
 

@@ -258,8 +258,9 @@ async def test_a_search_reads_4_mib_at_once_and_stops_when_the_page_has_left(clu
             """The page leaves after the route has looked for it this often."""
             messages = piece('{"query":"tea"}'), *[piece("")] * checks, LEFT
             status, _ = await call(watched, "POST", "chat_action=search", *messages)
-            paths = [each.path.split("/") for each in relay.take_requests()]
-            return status, "".join(sorted({p[-2] for p in paths if p[-1].startswith("events")}))
+            bodies = [each.body for each in relay.take_requests() if "/transactions" in each.path]
+            paths = {op["path"] for body in bodies for op in json.loads(body)["ops"]}
+            return status, "".join(sorted(path.split("/")[1] for path in paths))
 
         assert [await chats_read(checks) for checks in range(4)] == [
             (408, "a"),

@@ -2,7 +2,7 @@
 // tool calls, and answers to open interrupts. It deletes nothing by omission, because an outdated tab omits messages too.
 import type { Interrupt, Message, RunAgentInput } from '@ag-ui/core'
 
-import { Refusal } from '../chat/requests.js'
+import { ChatRefused } from '../chat/requests.js'
 import { isSame } from '../chat/values.js'
 import type { SessionEvent } from '../types.js'
 import { openCalls, storedState, withCallsClosed, type Contents, type Log, type Run, type RunEnd } from './log.js'
@@ -43,9 +43,9 @@ export function plan({ events, log, status }: Situation, input: RunAgentInput): 
   const state = isOutdated ? log.state : ownState
 
   if (results.length + questions.length + resume.length > 0) {
-    if (status === 'busy') throw new Refusal(409, 'Thread already running', 'THREAD_ALREADY_RUNNING')
+    if (status === 'busy') throw new ChatRefused(409, 'Thread already running', 'THREAD_ALREADY_RUNNING')
     if (resume.length < interrupts.length) {
-      throw new Refusal(409, 'the thread is waiting for the answer to an interrupt', 'INTERRUPT_PENDING')
+      throw new ChatRefused(409, 'the thread is waiting for the answer to an interrupt', 'INTERRUPT_PENDING')
     }
     // LangGraph's interrupts name no call, so a closed call would get a second result.
     const answered = resume.length > 0 ? [...messages, ...results] : withCallsClosed([...messages, ...results])

@@ -4,7 +4,7 @@ import { Observable } from 'rxjs'
 
 import * as is from '../arguments.js'
 import { CHAT_OPTIONS, settingsOf, type RouteSettings } from '../chat/options.js'
-import { Refusal } from '../chat/requests.js'
+import { ChatRefused } from '../chat/requests.js'
 import type { Client } from '../client.js'
 import { InvalidArgument } from '../errors.js'
 import { follow, withErrors } from './follow.js'
@@ -31,7 +31,7 @@ const NO_USER =
   'names no user, so every visitor could read this thread: give CopilotRuntime the option identifyUser. ' +
   'If the application has no users, give HoldfastRunner the option anonymous: true'
 
-const isDenial = (error: unknown): boolean => error instanceof Refusal && error.status === 403
+const isDenial = (error: unknown): boolean => error instanceof ChatRefused && error.status === 403
 
 /** Another user's thread is unknown. */
 const unlessDenied = <Value>(promise: Promise<Value>): Promise<Value | undefined> =>
@@ -99,7 +99,7 @@ export class HoldfastRunner {
       )
     }
     return thread.send(inputIn({ ...input, threadId: thread.chat_id })).catch((error: unknown) => {
-      throw isDenial(error) ? new Refusal(404, 'there is no such thread', 'THREAD_ACCESS_DENIED') : error
+      throw isDenial(error) ? new ChatRefused(404, 'there is no such thread', 'THREAD_ACCESS_DENIED') : error
     })
   }
 

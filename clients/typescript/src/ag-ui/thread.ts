@@ -3,7 +3,7 @@ import type { Message, RunAgentInput } from '@ag-ui/core'
 import { RunAgentInputSchema } from '@ag-ui/core/schemas'
 
 import { OwnedChat, untilUndisturbed } from '../chat/owned-chat.js'
-import { Refusal } from '../chat/requests.js'
+import { ChatRefused } from '../chat/requests.js'
 import { lacksTitle, titleFrom } from '../chat/titles.js'
 import { sizeOf, whyUnstorable } from '../chat/values.js'
 import { hasEnded } from '../tasks.js'
@@ -19,7 +19,7 @@ const RUN = 'run'
 export type Snapshot = Situation & { session?: Session; task?: Task }
 
 /** A refusal that is streamed after these events, because only a stream can take messages off a page. */
-export class Correction extends Refusal {
+export class Correction extends ChatRefused {
   constructor(
     message: string,
     readonly events: Event[],
@@ -29,14 +29,14 @@ export class Correction extends Refusal {
 }
 
 /** A page sends a refused message again with each later one, so it must lose that message. */
-function refusalOf(reason: string, { threadId, runId }: RunAgentInput, log: Contents, next: Contents): Refusal {
+function refusalOf(reason: string, { threadId, runId }: RunAgentInput, log: Contents, next: Contents): ChatRefused {
   const known = new Set(log.messages.map(({ id }) => id))
   const sent = next.messages.filter(({ id, role }) => role === 'user' && !known.has(id))
   const fits = (messages: Message[]): boolean => !whyUnstorable([messages.map((data) => ({ type: 'message', data }))])
   let kept = sent.filter((message) => fits([message]))
   if (!fits(kept)) kept = kept.slice(-1)
   if (kept.length === sent.length || kept.at(-1) !== sent.at(-1))
-    return new Refusal(413, `the request ${reason}`, 'TOO_LARGE')
+    return new ChatRefused(413, `the request ${reason}`, 'TOO_LARGE')
   return new Correction(`an earlier message ${reason}, and was removed: send your message again`, [
     { type: 'RUN_STARTED', threadId, runId },
     messagesSnapshot([...log.messages, ...kept]),
@@ -52,8 +52,8 @@ export function userIdOf(owner: string | undefined): string {
 export function inputIn(body: unknown): RunAgentInput {
   const { data, error } = RunAgentInputSchema.safeParse(body)
   const [issue] = error?.issues ?? []
-  if (issue) throw new Refusal(400, `the request is not a RunAgentInput: ${issue.path.join('.')}: ${issue.message}`)
-  if (!data?.threadId) throw new Refusal(400, 'the request is not a RunAgentInput: threadId is empty')
+  if (issue) throw new ChatRefused(400, `the request is not a RunAgentInput: ${issue.path.join('.')}: ${issue.message}`)
+  if (!data?.threadId) throw new ChatRefused(400, 'the request is not a RunAgentInput: threadId is empty')
   return data as RunAgentInput
 }
 
@@ -95,7 +95,7 @@ export class Thread extends OwnedChat {
       const reason = whyUnstorable([events, payload])
       if (reason) throw refusalOf(reason, input, log, next)
       if (sizeOf(payload) > MAX_PAYLOAD_BYTES) {
-        throw new Refusal(413, 'tools, context, forwardedProps and resume exceed the limit of 256 KiB', 'TOO_LARGE')
+        throw new ChatRefused(413, 'tools, context, forwardedProps and resume exceed the limit of 256 KiB', 'TOO_LARGE')
       }
       const title = titleOf(next.messages)
       const document = session ? undefined : await this.settings.session()

@@ -1,12 +1,10 @@
 // What a page knows of the log, and therefore what it has to send.
 import type { UIMessage } from 'ai'
 
-import { isSame, sizeOf, whyUnstorable } from '../chat/values.js'
+import { copyOf, isSame, sizeOf, whyUnstorable } from '../chat/values.js'
 import { callsOf, findCall, isFinished, withToolResults } from './calls.js'
 import { type ChatState, type Entry } from './log.js'
 import type { Position } from './plan.js'
-
-const copyOf = <T>(value: T): T => JSON.parse(JSON.stringify(value)) as T
 
 const textsOf = ({ parts }: UIMessage): string[] => parts.flatMap((part) => (part.type === 'text' ? part.text : []))
 

@@ -2,12 +2,12 @@
 // continue a message that it has not seen.
 import { safeValidateUIMessages, type UIMessage } from 'ai'
 
-import { Refusal } from '../chat/requests.js'
+import { ChatRefused } from '../chat/requests.js'
 import { MAX_APPENDED, MAX_MESSAGE_BYTES, isSame, sizeOf, whyUnstorable } from '../chat/values.js'
 import { callsOf, findCall, isDecided, withDecisionsClosed, withToolResults } from './calls.js'
 import type { Entry } from './log.js'
 
-export class StalePage extends Refusal {
+export class StalePage extends ChatRefused {
   constructor() {
     super(409, 'the chat has changed since this page loaded it')
   }
@@ -42,11 +42,11 @@ export interface Situation {
 }
 
 /** Why the message cannot be stored, or undefined if it can. */
-export async function refusalOf(message: UIMessage): Promise<Refusal | undefined> {
+export async function refusalOf(message: UIMessage): Promise<ChatRefused | undefined> {
   const reason = whyUnstorable(message)
-  if (reason) return new Refusal(413, `the message ${reason}`)
+  if (reason) return new ChatRefused(413, `the message ${reason}`)
   const { success } = await safeValidateUIMessages({ messages: [message] })
-  return success ? undefined : new Refusal(400, 'a message has no parts, or one that the AI SDK does not accept')
+  return success ? undefined : new ChatRefused(400, 'a message has no parts, or one that the AI SDK does not accept')
 }
 
 export function hasSeenAll({ entries, endsWithFollowed, isBusyElsewhere }: Situation, seen_seq: number): boolean {
@@ -114,7 +114,7 @@ export async function plan(situation: Situation, sending: Sending, position: Pos
   if (target === undefined && last.role === 'user' && position.target_seq === undefined) {
     return withEarlierResults(stored, await newMessages(stored, messages), messages)
   }
-  if (target?.role !== last.role) throw new Refusal(409, 'the chat has changed: its last message is different')
+  if (target?.role !== last.role) throw new ChatRefused(409, 'the chat has changed: its last message is different')
   if (!mayChange(situation, index, last, position)) throw new StalePage()
   const earlier = stored.slice(0, index)
   if (last.role === 'user') {
@@ -126,7 +126,7 @@ export async function plan(situation: Situation, sending: Sending, position: Pos
   const refusal = continued !== target && (await refusalOf(continued))
   if (refusal) throw refusal
   if (continued === target && !isRegenerating && messages.slice(0, -1).flatMap(callsOf).some(isDecided)) {
-    throw new Refusal(409, 'the approval request has expired, because later messages follow it')
+    throw new ChatRefused(409, 'the approval request has expired, because later messages follow it')
   }
   return withEarlierResults(earlier, [continued], messages)
 }

@@ -2,7 +2,7 @@
 import type { UIMessage } from 'ai'
 
 import * as is from '../arguments.js'
-import { Refusal, integerIn } from '../chat/requests.js'
+import { ChatRefused, integerIn } from '../chat/requests.js'
 import { hasParts } from './log.js'
 import { type Position, type Sending } from './plan.js'
 
@@ -24,14 +24,14 @@ const checkSending = is.object(
 
 export function sendingIn(body: unknown): Sending {
   checkSending(body, 'request')
-  if ((body as Sending).messages.length === 0) throw new Refusal(400, 'the request has no message')
+  if ((body as Sending).messages.length === 0) throw new ChatRefused(400, 'the request has no message')
   return body as Sending
 }
 
 /** Throws for a page whose transport is too old to send `from_seq`. */
 export function fromSeqIn(query: URLSearchParams): number {
   const from_seq = integerIn(query, 'from_seq')
-  if (from_seq === undefined) throw new Refusal(400, 'this page is out of date: reload it')
+  if (from_seq === undefined) throw new ChatRefused(400, 'this page is out of date: reload it')
   return from_seq
 }
 

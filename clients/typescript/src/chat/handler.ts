@@ -6,8 +6,8 @@ import { LONGEST_HEARTBEAT_MS } from '../silence.js'
 import { ABORTED, TIMED_OUT, within } from '../time.js'
 import { CHAT_OPTIONS, type ChatContext, type RouteSettings } from './options.js'
 import type { OwnedChat } from './owned-chat.js'
-import { Refusal, integerIn, readJson, titleIn } from './requests.js'
-import { searchChats, type ReadMessages } from './search.js'
+import { ChatRefused, integerIn, readJson, titleIn } from './requests.js'
+import { searchChats, type MessagesIn } from './search.js'
 import { summaryOf } from './titles.js'
 import { FULL, isFull } from './unstorable.js'
 
@@ -82,15 +82,15 @@ export function eventStream<Frame>(
 }
 
 /** What a page may learn of an error. Errors that do not come from this library are thrown again. */
-export function refusalFor(error: unknown, hf: Client): Refusal {
-  if (error instanceof Refusal) return error
-  if (error instanceof InvalidArgument) return new Refusal(400, error.message)
+export function refusalFor(error: unknown, hf: Client): ChatRefused {
+  if (error instanceof ChatRefused) return error
+  if (error instanceof InvalidArgument) return new ChatRefused(400, error.message)
   if (!(error instanceof HoldfastError)) throw error
-  if (isFull(error)) return new Refusal(409, FULL)
+  if (isFull(error)) return new ChatRefused(409, FULL)
   const { status = 0, detail, title } = error
-  if ([400, 409, 410, 412, 413].includes(status)) return new Refusal(status, detail ?? title ?? '')
+  if ([400, 409, 410, 412, 413].includes(status)) return new ChatRefused(status, detail ?? title ?? '')
   hf.report(error)
-  return new Refusal(
+  return new ChatRefused(
     503,
     `the chat is unavailable${error.may_be_executed ? '; the request may have been executed' : ''}`,
   )
@@ -120,7 +120,7 @@ export function createRoute<Req>(
   hf: Client,
   options: RouteSettings<Req>,
   shape: is.Shape,
-  read: ReadMessages,
+  messagesIn: MessagesIn,
   serve: (call: RouteCall<Req>) => Promise<Response>,
 ): Handle<Req> {
   is.client(hf, 'hf')
@@ -135,15 +135,15 @@ export function createRoute<Req>(
     const query = new URL(request.url).searchParams
     const operation = `${request.method} ${query.get('chat_action') ?? ''}`.trim()
     const contextOf = (chat_id: string | null): ChatContext<Req> => {
-      if (!chat_id) throw new Refusal(400, 'the parameter chat is missing')
+      if (!chat_id) throw new ChatRefused(400, 'the parameter chat is missing')
       return { request: original, user_id, chat_id }
     }
     try {
       if (operation === 'GET list') return await list(hf, agent_id, user_id, query)
-      if (operation === 'POST search')
-        return json(
-          await searchChats(hf, { agent_id, user_id }, await readJson(request, limit_bytes), read, request.signal),
-        )
+      if (operation === 'POST search') {
+        const body = await readJson(request, limit_bytes)
+        return json(await searchChats(hf, { agent_id, user_id }, body, messagesIn, request.signal))
+      }
       return await serve({ request, query, operation, limit_bytes, contextOf })
     } catch (error) {
       const { status, message, code } = refusalFor(error, hf)

@@ -1,16 +1,22 @@
 // A chat is a session that belongs to one user, and each answer is a task in its lane.
+import { pathOf } from '../builders.js'
 import type { Client } from '../client.js'
-import { Conflict, PreconditionFailed, unlessAbsent } from '../errors.js'
+import { Conflict, HoldfastError, PreconditionFailed, unlessAbsent } from '../errors.js'
 import { safeId } from '../ids.js'
+import type { Page } from '../list.js'
+import { read } from '../operation.js'
 import { hasEnded } from '../tasks.js'
 import type { Transaction } from '../transaction.js'
 import type { NewTask, ScheduleFields, Session, SessionFields, Task } from '../types.js'
-import { Refusal } from './requests.js'
+import { eventsOf, readTogether, type EventPage, type EventQuery } from './reads.js'
+import { ChatRefused } from './requests.js'
 import { idToKeep } from './titles.js'
+import { parseExactly } from './values.js'
 
 const RETENTION_MS = 60_000
 // For a request that conflicts with another one of the same chat.
 const MOST_ATTEMPTS = 10
+const OLD_NODES = 'chats need Holdfast 0.10.0 or later on every node; upgrade the nodes first'
 
 export type ChatSessionFields = Pick<SessionFields, 'metadata' | 'state' | 'ttl_ms' | 'sliding'>
 /** The handler sets the other fields itself. */
@@ -24,6 +30,16 @@ export interface ChatSettings {
   agent_id: string
   session(): Promise<ChatSessionFields | undefined>
   task(): Promise<ChatTaskFields | undefined>
+}
+
+/** A chat at one revision. */
+export interface Moment<Data = unknown> {
+  session?: Session
+  /** All that name the session, also if it does not exist. The newest is first. */
+  tasks: Task[]
+  /** The tasks have needed further requests, so the older ones are those of a later revision. */
+  hasFurtherReads: boolean
+  page?: EventPage<Data>
 }
 
 /** Repeats the work while it returns undefined, or another request changes the chat first. */
@@ -41,8 +57,8 @@ export async function untilUndisturbed<T>(work: () => Promise<T | undefined>): P
     }
   }
   // The work deals with the answers that it finds, so a lane that stays busy has another task, such as a reminder.
-  if (isBusy) throw new Refusal(409, 'the chat is busy with another task; wait for it, or stop the chat', 'BUSY')
-  throw new Refusal(503, 'the chat is changing too often; try again')
+  if (isBusy) throw new ChatRefused(409, 'the chat is busy with another task; wait for it, or stop the chat', 'BUSY')
+  throw new ChatRefused(503, 'the chat is changing too often; try again')
 }
 
 /** One user's access to one chat. */
@@ -61,16 +77,41 @@ export class OwnedChat<Settings extends ChatSettings = ChatSettings> {
 
   async session(): Promise<Session | undefined> {
     const session = await this.hf.sessions.get(this.id, { consistency: 'linearizable' })
-    if (session && session.user_id !== this.user_id) throw new Refusal(403, 'the chat belongs to another user')
+    this.#checkOwner(session)
     return session
   }
 
   async rename(title: string): Promise<void> {
     await untilUndisturbed(async () => {
       const session = await this.session()
-      if (session === undefined) throw new Refusal(404, 'there is no such chat')
+      if (session === undefined) throw new ChatRefused(404, 'there is no such chat')
       return this.hf.sessions.patch(this.id, { metadata: { title } }, { if_match: session.revision })
     })
+  }
+
+  #checkOwner(session: Session | undefined): void {
+    if (session && session.user_id !== this.user_id) throw new ChatRefused(403, 'the chat belongs to another user')
+  }
+
+  /** Reads the session, its tasks, and the page of events for a `query`, in one request. Integers stay exact. */
+  protected async moment<Data>(query?: EventQuery): Promise<Moment<Data>> {
+    const { hf, id } = this
+    const filters = { session_id: id, order: 'desc', limit: 500 } as const
+    const reads = [read(pathOf('sessions', id)), read('tasks', filters), ...(query ? [eventsOf(id, query)] : [])]
+    const reading = readTogether<[Session | undefined, Page<Task>, EventPage<Data>?]>(hf, reads, parseExactly)
+    const [session, first, page] = await reading.catch((error: unknown) => {
+      if (!(error instanceof HoldfastError && error.status === 400 && error.field === '/ops/1/method')) throw error
+      hf.report(new Error(OLD_NODES, { cause: error }))
+      throw new ChatRefused(503, OLD_NODES)
+    })
+    this.#checkOwner(session)
+    const tasks = first.items
+    for (let cursor = first.next_cursor; cursor !== null;) {
+      const further = await hf.tasks.list({ ...filters, consistency: 'linearizable' }).page(cursor)
+      tasks.push(...further.items)
+      cursor = further.next_cursor
+    }
+    return { session, tasks, hasFurtherReads: first.next_cursor !== null, page }
   }
 
   /** Returns when the task has ended. */
@@ -80,11 +121,10 @@ export class OwnedChat<Settings extends ChatSettings = ChatSettings> {
 
   /** The answers, which have this type, and the agent's other tasks in the chat's lane. The newest is first. */
   protected async unfinishedTasks(answer_type: string): Promise<Task[]> {
-    const session = await this.session()
+    const { session, tasks } = await this.moment()
     const agent_id = this.settings.agent_id || session?.agent_id // CopilotKit's stop names no agent.
-    const list = this.hf.tasks.list({ session_id: this.id, order: 'desc', limit: 500, consistency: 'linearizable' })
     // Until its session exists, a chat has no owner, so only a task's own user may stop it.
-    const own = (await list.toArray()).filter((task) => session !== undefined || task.user_id === this.user_id)
+    const own = tasks.filter((task) => session !== undefined || task.user_id === this.user_id)
     const isInLane = (task: Task): boolean => task.agent_id === agent_id && task.lane === this.id
     return own.filter((task) => !hasEnded(task) && (task.type === answer_type || isInLane(task)))
   }

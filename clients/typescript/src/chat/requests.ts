@@ -1,9 +1,13 @@
 // Reads and checks what a page sends to a route.
 import * as is from '../arguments.js'
 import { concat, utf8 } from '../encoding.js'
+import { KnownError } from '../errors.js'
 import { MAX_METADATA_BYTES, oneLine } from './titles.js'
 
-export class Refusal extends Error {
+/** Ends a request to a route with this HTTP status. The page gets the message. */
+export class ChatRefused extends KnownError {
+  protected static override readonly kinds = ['ChatRefused']
+
   constructor(
     readonly status: number,
     message: string,
@@ -18,22 +22,22 @@ export class Refusal extends Error {
 export async function readJson(request: Request, limit_bytes: number): Promise<unknown> {
   // Another site's page cannot send this type without asking first.
   if (!request.headers.get('content-type')?.toLowerCase().startsWith('application/json')) {
-    throw new Refusal(415, 'the body must be application/json')
+    throw new ChatRefused(415, 'the body must be application/json')
   }
   const reader = request.body?.getReader()
   const pieces: Uint8Array[] = []
   for (let size_bytes = 0; reader;) {
-    const { value } = await reader.read().catch(() => Promise.reject(new Refusal(400, 'the body is incomplete')))
+    const { value } = await reader.read().catch(() => Promise.reject(new ChatRefused(400, 'the body is incomplete')))
     if (value === undefined) break
     size_bytes += value.length
     // The stream is not cancelled: some servers would close the connection before they send the response.
-    if (size_bytes > limit_bytes) throw new Refusal(413, `the request exceeds the limit of ${limit_bytes} bytes`)
+    if (size_bytes > limit_bytes) throw new ChatRefused(413, `the request exceeds the limit of ${limit_bytes} bytes`)
     pieces.push(value)
   }
   try {
     return JSON.parse(new TextDecoder().decode(concat(pieces)))
   } catch {
-    throw new Refusal(400, 'the body is not JSON')
+    throw new ChatRefused(400, 'the body is not JSON')
   }
 }
 
@@ -41,7 +45,7 @@ export function titleIn(body: unknown): string {
   is.object({ title: is.anyText }, ['title'])(body, 'request')
   const title = oneLine((body as { title: string }).title)
   if (title === '' || utf8(title).length > MAX_METADATA_BYTES) {
-    throw new Refusal(400, `the title must have 1 to ${MAX_METADATA_BYTES} bytes`)
+    throw new ChatRefused(400, `the title must have 1 to ${MAX_METADATA_BYTES} bytes`)
   }
   return title
 }

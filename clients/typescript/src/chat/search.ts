@@ -1,10 +1,11 @@
 // Finds words in a user's chats. The route does this, because only it knows which events a page shows.
 import * as is from '../arguments.js'
 import type { Client } from '../client.js'
-import { InvalidArgument } from '../errors.js'
+import { InvalidArgument, unlessAbsent } from '../errors.js'
 import type { Page } from '../list.js'
-import type { SessionRow } from '../types.js'
-import { Refusal } from './requests.js'
+import type { SessionEvent, SessionRow } from '../types.js'
+import { eventsOf, pagesOf, readTogether, withFurtherPages, type EventPage } from './reads.js'
+import { ChatRefused } from './requests.js'
 import { summaryOf, type ChatSummary } from './titles.js'
 
 const LONGEST_QUERY = 256
@@ -12,6 +13,7 @@ const MOST_TERMS = 8
 const CHATS_PER_REQUEST = 50
 const BYTES_AT_ONCE = 4 * 1024 * 1024
 const CONTEXT_CHARACTERS = 60
+const ALL_EVENTS = { limit: 500 }
 
 export interface ChatHit extends ChatSummary {
   /** The newest message that matches; null if only the title does. */
@@ -20,8 +22,11 @@ export interface ChatHit extends ChatSummary {
   snippet: { before: string; match: string; after: string }
 }
 
-/** The current messages of a session, the oldest first. `content` is a text, or a list of parts. */
-export type ReadMessages = (session_id: string) => Promise<{ id: string; role: string; content?: unknown }[]>
+/** `content` is a text, or a list of parts. */
+type Message = { id: string; role: string; content?: unknown }
+
+/** The current messages in a session's events, the oldest first. */
+export type MessagesIn = (events: SessionEvent[], session_id: string) => Message[]
 
 // Accents, the optional marks of Hebrew and Arabic, and invisible characters. Indic and Japanese marks distinguish words.
 const IGNORED =
@@ -88,11 +93,7 @@ function snippetOf(text: string, term: string): ChatHit['snippet'] {
   }
 }
 
-function hitIn(
-  chat: ChatSummary,
-  messages: Awaited<ReturnType<ReadMessages>>,
-  terms: [string, ...string[]],
-): ChatHit | undefined {
+function hitIn(chat: ChatSummary, messages: Message[], terms: [string, ...string[]]): ChatHit | undefined {
   const shown = messages.filter(({ role }) => role === 'user' || role === 'assistant')
   const found = [{ id: null, content: chat.title }, ...shown].findLast(({ content }) => {
     const text = fold(textOf(content))
@@ -121,7 +122,7 @@ export async function searchChats(
   hf: Client,
   owners: { agent_id: string; user_id: string },
   body: unknown,
-  read: ReadMessages,
+  messagesIn: MessagesIn,
   signal: AbortSignal,
 ): Promise<Page<ChatHit>> {
   is.object({ query: termsOf, cursor: is.orNull(is.text) }, ['query'])(body, 'request')
@@ -134,14 +135,18 @@ export async function searchChats(
   })
   const { items, next_cursor } = await sessions.page(cursor ?? undefined)
   const terms = termsOf(query)
-  const hitOf = async (session: SessionRow): Promise<ChatHit | undefined> => {
+  const hitOf = async (session: SessionRow, first?: EventPage): Promise<ChatHit | undefined> => {
     const chat = summaryOf(session)
-    return chat && hitIn(chat, await read(session.id), terms)
+    if (chat === undefined || first === undefined) return undefined
+    const events = await unlessAbsent(withFurtherPages(first, ALL_EVENTS, pagesOf(hf, session.id)))
+    return events && hitIn(chat, messagesIn(events, session.id), terms)
   }
   const hits: (ChatHit | undefined)[] = []
   for (const group of groupsOf(items)) {
-    if (signal.aborted) throw new Refusal(408, 'the request was aborted')
-    hits.push(...(await Promise.all(group.map(hitOf)))) // Concurrent reads share requests.
+    if (signal.aborted) throw new ChatRefused(408, 'the request was aborted')
+    const reads = group.map(({ id }) => eventsOf(id, ALL_EVENTS))
+    const pages = await readTogether<(EventPage | undefined)[]>(hf, reads)
+    hits.push(...(await Promise.all(group.map((session, i) => hitOf(session, pages[i])))))
   }
   return { items: hits.filter((hit) => hit !== undefined), next_cursor }
 }

@@ -1,17 +1,18 @@
-// What both chat routes tell a page about failed tasks, and about other tasks in a chat's lane.
+// How the chat routes read a chat, and what they tell a page about failed tasks and other tasks in a chat's lane.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { test } from 'node:test'
 
 import { Fail, safeId } from 'holdfast-client'
 import { HoldfastRunner, runWith } from 'holdfast-client/ag-ui'
-import { HoldfastChats } from 'holdfast-client/ai'
+import { HoldfastChats, chatHandler } from 'holdfast-client/ai'
 
 import { App as AguiApp } from '../lib/ag-ui.js'
 import { App } from '../lib/ai-app.js'
 import { textOf } from '../lib/ai-chat.js'
 import { httpError } from '../lib/ai-model.js'
 import { Cluster, until } from '../lib/cluster.js'
+import { recordInto } from '../lib/integrations.js'
 
 const cluster = await Cluster.start({ size: 1 })
 const hf = cluster.client({ onError() {} })
@@ -26,6 +27,95 @@ function raise(error) {
 async function* chunks(...all) {
   yield* all
 }
+
+const message = (id, role, text = id) => ({ id, role, parts: [{ type: 'text', text }] })
+const eventsOf = (messages) => messages.map((data) => ({ type: 'message', data }))
+const dialog = (length) => Array.from({ length }, (_, i) => message(`m${i}`, i % 2 ? 'assistant' : 'user'))
+const OWNERS = { create: { agent_id: 'idle', user_id: 'ann' } }
+
+/** A chat without a worker. `ask` returns the response's JSON, and the number of different requests to nodes. */
+function countedChat(onRequest = () => {}) {
+  const id = hf.newId()
+  const requests = []
+  const record = recordInto(requests).fetch
+  const fetch = async (url, init) => (await onRequest(url), record(url, init))
+  const route = chatHandler(cluster.client({ fetch }), { agent_id: 'idle', user: () => 'ann' })
+  async function ask(query, ...messages) {
+    const body = JSON.stringify({ trigger: 'submit-message', messages })
+    const init = messages.length > 0 ? { method: 'POST', headers: { 'content-type': 'application/json' }, body } : {}
+    const response = await route(new Request(`http://127.0.0.1/?chat=${id}&${query}`, init))
+    const text = await response.text()
+    assert.equal(response.status, 200, text)
+    const n_requests = new Set(requests.splice(0).map(({ url, body }) => url + body)).size
+    return { ...JSON.parse(text), n_requests }
+  }
+  return { id, ask }
+}
+
+test('the route loads a chat or a task with one request, and sends a message with two', async () => {
+  const { id, ask } = countedChat()
+  await hf.sessions.append(id, eventsOf(dialog(10)), OWNERS)
+  const loaded = await ask('from_seq=0')
+  const sent = await ask('from_seq=10&seen_seq=10', message('q', 'user'))
+  const task = await ask(`task=${sent.task_id}`)
+  const end = await ask('from_seq=11')
+  assert.deepEqual([loaded.entries.length, task.status, end.task_id], [10, 'queued', sent.task_id])
+  assert.deepEqual(
+    [loaded, sent, task, end].map(({ n_requests }) => n_requests),
+    [1, 2, 1, 1],
+  )
+})
+
+test('a chat with 501 events is read again if it changes between its pages', async () => {
+  let change = () => hf.sessions.rewind(id, 498).then(() => hf.sessions.append(id, eventsOf([message('new', 'user')])))
+  const { id, ask } = countedChat(async (url) => {
+    if (url.includes('cursor=')) change = await change?.().then(() => undefined)
+  })
+  const events = eventsOf(dialog(501))
+  for (const part of [events.slice(0, 256), events.slice(256)]) await hf.sessions.append(id, part, OWNERS)
+  const { entries } = await ask('from_seq=0')
+  assert.deepEqual([entries.length, ...entries.slice(-2).map(({ message }) => message.id)], [499, 'm497', 'new'])
+})
+
+test('an answer is found behind 500 newer tasks', async () => {
+  const { id, ask } = countedChat()
+  const { task_id } = await ask('from_seq=0', message('q', 'user'))
+  const others = Array(250).fill({ agent_id: 'other', session_id: id })
+  await hf.transaction((tx) => [tx.tasks.create(others), tx.tasks.create(others)])
+  assert.deepEqual([(await ask('from_seq=0')).task_id, (await ask(`task=${task_id}`)).status], [task_id, 'queued'])
+})
+
+// A second page and an earlier message take further requests.
+for (const [place, before, after, from_seq] of [
+  ['the first page', 0, 0, 0],
+  ['the second page', 500, 0, 0],
+  ['an earlier event', 0, 1, 2],
+]) {
+  test(`an approval keeps integers beyond 2^53 in ${place}`, async () => {
+    const { id, ask } = countedChat()
+    const input = '{"account":1234567890123456789,"debt":-9007199254740993,"rate":0.1234567890123456}'
+    const call = { type: 'tool-pay', toolCallId: 'c', state: 'approval-requested', input: 0, approval: { id: 'a' } }
+    const answer = { id: 'answer', role: 'assistant', parts: [call] }
+    const notes = (length) => Array(length).fill({ type: 'note', data: 1 })
+    if (before > 0) await Promise.all([1, 2].map(() => hf.sessions.append(id, notes(before / 2), OWNERS)))
+    const body = JSON.stringify({ events: [...eventsOf([answer]), ...notes(after)], ...OWNERS })
+    const init = { method: 'POST', headers: { 'content-type': 'application/json' } }
+    const url = `${cluster.endpoints[0]}/v1/namespaces/${hf.namespace}/sessions/${id}/events`
+    assert.ok((await fetch(url, { ...init, body: body.replace('"input":0', `"input":${input}`) })).ok)
+
+    const parts = [{ ...call, state: 'approval-responded', approval: { id: 'a', approved: true } }]
+    await ask(`from_seq=${from_seq}&seen_seq=${before + 1}`, { ...answer, parts })
+    const stored = await (await fetch(`${url}?order=desc&limit=1`)).text()
+    assert.ok(stored.includes(`"state":"approval-responded","input":${input}`), stored)
+  })
+}
+
+test('a resent question with a large number is recognized', async () => {
+  const { ask } = countedChat()
+  const question = { ...message('q', 'user'), metadata: 2 ** 60 }
+  const first = await ask('from_seq=0&seen_seq=0', question)
+  assert.equal((await ask('from_seq=0&seen_seq=0', question)).task_id, first.task_id)
+})
 
 const FAILURES = {
   'an exception': [() => raise(new TypeError(INTERNAL)), 'TypeError', MASK],

@@ -13,6 +13,12 @@ const OWNERS = { agent_id: 'agent', user_id: 'ann' }
 const event = (data) => ({ type: 'message', data })
 const text = (id, role, ...texts) => event({ id, role, parts: texts.map((each) => ({ type: 'text', text: each })) })
 
+/** The ids of the chats that each read-only transaction among the requests has read. Attempts of a call count once. */
+const groupsIn = (requests) =>
+  [...new Set(requests.filter(({ url }) => url.includes('/transactions')).map(({ body }) => body))].map((body) =>
+    JSON.parse(body).ops.map(({ path }) => path.split('/')[1]),
+  )
+
 async function open(handlerOf, options) {
   const hf = await emptyClient(cluster, options)
   const handler = handlerOf(hf, { agent_id: 'agent', user: () => 'ann' })
@@ -121,17 +127,13 @@ test('a query has 1 to 8 words, and at most 256 units', async () => {
 })
 
 test('a search is lazy, and has the order of the list', async () => {
-  const reads = { total: 0 }
-  const aroundRequest = ({ method, path }, send) => {
-    if (method === 'GET' && path.endsWith('/events')) reads.total++
-    return send()
-  }
-  const app = await open(chatHandler, { aroundRequest })
+  const requests = []
+  const app = await open(chatHandler, recordInto(requests))
   for (let i = 0; i <= 50; i++) await app.store(`c${i}`, [text('1', 'user', 'tea')])
   const hits = app.chats.search('tea')
   assert.equal(app.n_requests, 0)
   await hits.next()
-  assert.deepEqual([app.n_requests, reads.total], [1, 50])
+  assert.deepEqual([app.n_requests, groupsIn(requests).flat().length], [1, 50])
   assert.deepEqual(
     (await app.find('tea')).map(({ id }) => id),
     (await app.chats.list({ limit: 51 })).items.map(({ id }) => id),
@@ -139,37 +141,36 @@ test('a search is lazy, and has the order of the list', async () => {
 })
 
 for (const handlerOf of [chatHandler, aguiHandler]) {
-  test(`${handlerOf.name} reads short chats in shared requests`, async () => {
+  test(`${handlerOf.name} reads 50 short chats in one request, also with a hook`, async () => {
     const requests = []
-    const app = await open(handlerOf, recordInto(requests))
+    const app = await open(handlerOf, { ...recordInto(requests), aroundRequest: (_, send) => send() })
     const message = (word) => event({ id: '1', role: 'user', content: word, parts: [{ type: 'text', text: word }] })
     await Promise.all(Array.from({ length: 100 }, (_, i) => app.store(`c${i}`, [message(i % 50 === 7 ? 'tea' : 'no')])))
     requests.length = 0
     assert.deepEqual((await app.places('tea')).sort(), ['c57/1', 'c7/1'])
-    assert.ok(requests.length <= 20, `${requests.length} requests`)
+    assert.deepEqual(
+      groupsIn(requests).map(({ length }) => length),
+      [50, 50],
+    )
+    assert.ok(!requests.some(({ url }) => url.includes('/events')))
   })
 }
 
 test('a search reads 4 MiB at once, or one larger chat, and stops when it is aborted', async () => {
-  const reads = { running: new Set(), together: new Set() }
-  const aroundRequest = async ({ method, path }, send) => {
-    const id = method === 'GET' && /(\w+)\/events$/.exec(path)?.[1]
-    if (!id) return send()
-    reads.together.add([...reads.running.add(id)].sort().join(''))
-    reads.onRead?.()
-    return send().finally(() => reads.running.delete(id))
-  }
-  const app = await open(chatHandler, { aroundRequest })
+  const requests = []
+  const record = recordInto(requests).fetch
+  let onRead = () => {}
+  const fetch = (url, init) => (url.includes('/transactions') && onRead(), record(url, init))
+  const app = await open(chatHandler, { fetch })
   const large = { type: 'note', data: 'x'.repeat(900_000) }
   for (const [id, count] of Object.entries({ d: 1, c: 2, b: 2, a: 5 })) {
-    for (let i = 0; i < count; i++) await app.store(id, [large])
+    for (let i = 1; i <= count; i++) await app.store(id, i < count ? [large] : [large, text('1', 'user', 'tea')])
   }
-  await app.find('tea')
-  reads.together.delete('c') // It may outlast b.
-  assert.deepEqual([...reads.together], ['a', 'b', 'bc', 'd'])
+  assert.deepEqual(await app.places('tea'), ['a/1', 'b/1', 'c/1', 'd/1'])
+  assert.deepEqual(groupsIn(requests.splice(0)), [['a'], ['b', 'c'], ['d']])
 
   const closer = new AbortController()
-  Object.assign(reads, { together: new Set(), onRead: () => closer.abort(new Error('enough')) })
+  onRead = () => closer.abort(new Error('enough'))
   await assert.rejects(app.chats.search('tea', { signal: closer.signal }).next(), /enough/)
-  assert.deepEqual([...reads.together], ['a'])
+  assert.deepEqual(groupsIn(requests), [['a']])
 })

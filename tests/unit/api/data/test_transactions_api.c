@@ -268,7 +268,8 @@ static void tasks_are_listed_only_among_reads(void **state)
     (void)api_expect(f, "POST", T, "",
                      "{\"ops\":[{\"method\":\"GET\",\"path\":\"sessions/s\"},"
                      "{\"method\":\"GET\",\"path\":\"tasks?session_id=s\"}]}",
-                     200, "{\"status\":404},{\"status\":200,\"body\":{\"items\":[{\"id\":\"later\",");
+                     200,
+                     "{\"status\":404},{\"status\":200,\"body\":{\"items\":[{\"id\":\"later\",");
 
     assert_non_null(strstr(reply_body(f->last), "\"waiting\":{\"reason\":\"scheduled\""));
     assert_null(strstr(reply_body(f->last), "\"other\""));

@@ -1,6 +1,5 @@
 """What the route does with a chat in the cluster."""
 
-import asyncio
 from dataclasses import dataclass, replace
 from functools import partial
 
@@ -11,9 +10,11 @@ from ._errors import failure_of
 from ._further_parts import delete_edits, delete_further_parts
 from ._log import (
     ANSWER,
+    END,
     Entry,
     Log,
     event_of,
+    first_query_of,
     has_parts,
     incomplete_event_of,
     is_left_by,
@@ -26,8 +27,6 @@ from ._threads import delete_thread
 from ._titles import lacks_title, title_of
 from ._validation import refusal_of
 from ._values import MAX_APPENDED, Json, Message, is_same
-
-END = 2**63  # As `from_seq`, it reads only the last message.
 
 
 @dataclass(frozen=True)
@@ -71,6 +70,10 @@ class Snapshot:
         return kept
 
 
+def _answers_among(tasks: list[TaskRow]) -> list[TaskRow]:
+    return [task for task in tasks if task.type == ANSWER]
+
+
 def _oldest_unfinished(answers: list[TaskRow]) -> str | None:
     return next((task.id for task in reversed(answers) if not has_ended(task)), None)
 
@@ -102,12 +105,13 @@ class Chat(OwnedChat):
 
     async def task(self, task_id: str) -> TaskRow | None:
         """None if the chat has no such answer, or no longer."""
-        task = await self.session() and await self.hf.tasks.get(task_id, consistency="linearizable")
-        return task if task and task.session_id == self.id and task.type == ANSWER else None
+        moment = await self._moment()
+        tasks = moment.tasks if moment.session else []
+        return next((task for task in tasks if task.id == task_id and task.type == ANSWER), None)
 
     async def unfinished_answer(self) -> str | None:
         """The id of the oldest answer that has not ended."""
-        return _oldest_unfinished(await self._answers())
+        return _oldest_unfinished(_answers_among((await self._moment()).tasks))
 
     async def stop(self, task_id: str | None = None) -> None:
         """Cancels the tasks that keep the chat busy, and returns when the half answer is stored.
@@ -191,17 +195,19 @@ class Chat(OwnedChat):
         return await until_undisturbed(partial(self._try_to_read, from_seq))
 
     async def _try_to_read(self, from_seq: int) -> Snapshot | None:
-        """None if the log changes meanwhile: both the tasks and the log could lack an answer."""
+        """None if the log changes between two requests: the tasks and log could lack an answer."""
         initial = [Entry(0, None, None, message) for message in self._settings.initial_messages]
-        if (session := await self.session()) is None:
+        moment = await self._moment(first_query_of(from_seq))
+        if (session := moment.session) is None:
             return Snapshot(ChatState(initial), Log(self.id))
-        answers, log = await asyncio.gather(
-            self._answers(), Log.read(self.hf, self.id, min(from_seq, session.last_seq))
-        )
+        log = await Log.read(self.hf, self.id, from_seq, moment.page)
+        answers = _answers_among(moment.tasks)
         task_id = _oldest_unfinished(answers)
         await log.add_further_parts(self.hf, task_id)
-        if (later := await self.session()) is None or later.last_seq != session.last_seq:
-            return None
+        if moment.has_further_reads or log.has_further_reads:
+            later = await self.session()
+            if later is None or later.last_seq != session.last_seq:
+                return None
 
         entries = with_ended_calls_closed(log.entries(task_id), task_id) or initial
         is_whole = bool(log.events) and log.events[0].seq == session.first_seq
@@ -209,10 +215,6 @@ class Chat(OwnedChat):
             entries, session.last_seq, task_id, None if is_whole else session.first_seq
         )
         return Snapshot(state, log, session, answers[0] if answers else None)
-
-    async def _answers(self) -> list[TaskRow]:
-        """The newest is first."""
-        return [task for task in await self._tasks() if task.type == ANSWER]
 
     async def _repair(self, snapshot: Snapshot) -> bool:
         """Stores the last message in its final form, if its task ended while no worker had it.

@@ -8,7 +8,7 @@ PUBLIC_TYPE = "Fail"  # The type of the errors whose messages are written for en
 FULL = "the chat is full"  # The chat's user cannot follow the node's advice to delete events.
 
 
-class Refusal(Exception):
+class ChatRefused(Exception):
     """Ends a request with this HTTP status. The page sees the message, and programs the `code`."""
 
     def __init__(self, status: int, message: str, code: str | None = None) -> None:

@@ -17,14 +17,16 @@ from .._collector import Operations
 from .._errors import NotFound, is_absence
 from .._ids import new_id
 from .._options import NewEvent
-from .._rows import Event, TaskRow
-from ._errors import Refusal
+from .._rows import Event, Page, TaskRow
+from ._errors import ChatRefused
 from ._further_parts import FurtherParts, read_further_parts, with_edit
-from ._values import Message, without
+from ._reads import with_further_pages
+from ._values import Json, Message, without
 
 MESSAGE = "message"
 PARTIAL_MESSAGE = "partial_message"  # An unfinished answer, up to its last finished tool call.
 ANSWER = "answer"  # The type of a task. Its payload has the request's `body`, and `message_id`.
+END = 2**63  # As `from_seq`, it reads only the last message.
 
 
 @dataclass(frozen=True)
@@ -92,8 +94,8 @@ def has_parts(message: Message) -> bool:
     )
 
 
-def not_a_message(session_id: str, seq: int) -> Refusal:
-    return Refusal(
+def not_a_message(session_id: str, seq: int) -> ChatRefused:
+    return ChatRefused(
         422,
         f'event {seq} of the session "{session_id}" is not a message of the AI SDK: '
         'its data must have "parts", a list of objects with a "type"',
@@ -128,6 +130,13 @@ async def events_backwards(
         before_seq, limit = events[-1].seq if events else 0, 2 * limit
 
 
+def first_query_of(from_seq: int) -> Json:
+    """For the first page of a log that starts at `from_seq`."""
+    if from_seq == END:
+        return {"order": "desc", "limit": 1}
+    return {"after_seq": max(from_seq - 1, 0), "limit": MOST_ROWS}
+
+
 @dataclass
 class Log:
     """The events of a chat, or the last ones. An application may add events of its own types."""
@@ -136,33 +145,46 @@ class Log:
     events: list[Event] = field(default_factory=list)
     further: dict[str, FurtherParts] = field(default_factory=dict)
     """By the id of a partial message's event. `add_further_parts()` sets it."""
+    has_further_reads: bool = False
+    """Requests have followed that for the first page, so the log may mix several revisions."""
 
     @classmethod
-    async def read(cls, hf: AsyncHoldfast, session_id: str, from_seq: int = 0) -> Self:
+    async def read(
+        cls, hf: AsyncHoldfast, session_id: str, from_seq: int = 0, first: Page[Event] | None = None
+    ) -> Self:
         """Starts at the last message whose number is at most `from_seq`.
 
-        A session that does not exist has an empty log.
+        `first` is the page for `first_query_of(from_seq)`, if the caller has read it. A session
+        that does not exist has an empty log.
         """
+        log = cls(session_id)
         with unless_absent():
-            after_seq = max(from_seq - 1, 0)
-            later = await hf.sessions.events(
-                session_id, after_seq=after_seq, limit=MOST_ROWS, consistency="linearizable"
-            ).to_list()
+            query = first_query_of(from_seq)
+            rows = hf.sessions.events(session_id, **query, consistency="linearizable")
+            first = first or await rows.page()
+            if from_seq == END:
+                later, start_seq = first.items, first.items[0].seq if first.items else 0
+            else:
+                log.has_further_reads = first.next_cursor is not None
+                later, start_seq = await with_further_pages(first, rows), from_seq
             earlier: list[Event] = []
-            if not (later and later[0].seq == from_seq and later[0].type == MESSAGE):
-                async with aclosing(events_backwards(hf, session_id, from_seq)) as events:
+            has_start = later and later[0].seq == start_seq and later[0].type == MESSAGE
+            if start_seq > 1 and not has_start:
+                log.has_further_reads = True
+                async with aclosing(events_backwards(hf, session_id, start_seq)) as events:
                     async for event in events:
                         earlier.append(event)
                         if event.type == MESSAGE:
                             break
-            return cls(session_id, [*reversed(earlier), *later])
-        return cls(session_id)
+            log.events = [*reversed(earlier), *later]
+        return log
 
     async def add_further_parts(self, hf: AsyncHoldfast, answering: str | None = None) -> None:
         """Completes the partial messages, unless they are all those of the task `answering`."""
         partials = {i: each for i, each in enumerate(self.events) if each.type == PARTIAL_MESSAGE}
         if all(is_left_by(answering, event.id) for event in partials.values()):
             return
+        self.has_further_reads = True
         self.further = await read_further_parts(hf, self.session_id)
         for i, event in partials.items():
             data = reduce(with_edit, self._further_of(event).edits, event.data)

@@ -1,23 +1,39 @@
 """A chat is a session that belongs to one user, and each answer is a task in its lane."""
 
 from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import dataclass
 from typing import Any
 
+from .._builders import path_of
 from .._checks import MOST_ROWS
 from .._client import AsyncHoldfast
 from .._collector import Operations
-from .._errors import Conflict, PreconditionFailed
+from .._errors import Conflict, HoldfastError, PreconditionFailed, logger
 from .._ids import safe_id
-from .._operation import given
-from .._rows import Session, SessionRow, TaskChange, TaskRow
-from ._errors import Refusal
+from .._operation import given, with_query
+from .._rows import Event, Page, Session, SessionRow, TaskChange, TaskRow, load
+from ._errors import ChatRefused
 from ._log import ANSWER, unless_absent
 from ._options import Settings
+from ._reads import events_path, page_of, read_together, with_further_pages
 from ._titles import id_to_keep
 from ._values import Json
 
 RETENTION_MS = 60_000
 MOST_ATTEMPTS = 10  # For a request that conflicts with another one of the same chat.
+OLD_NODES = "chats need Holdfast 0.10.0 or later on every node; upgrade the nodes first"
+
+
+@dataclass(frozen=True)
+class Moment:
+    """A chat at one revision."""
+
+    session: Session | None
+    tasks: list[TaskRow]
+    """All that name the session, also if it does not exist. The newest is first."""
+    has_further_reads: bool
+    """The tasks have needed further requests, so the older ones are those of a later revision."""
+    page: Page[Event] | None
 
 
 def has_ended(task: TaskChange) -> bool:
@@ -40,8 +56,8 @@ async def until_undisturbed[T](work: Callable[[], Awaitable[T | None]]) -> T:
     # such as a reminder.
     if is_busy:
         message = "the chat is busy with another task; wait for it, or stop the chat"
-        raise Refusal(409, message, "BUSY")
-    raise Refusal(503, "the chat is changing too often; try again")
+        raise ChatRefused(409, message, "BUSY")
+    raise ChatRefused(503, "the chat is changing too often; try again")
 
 
 class OwnedChat:
@@ -57,13 +73,16 @@ class OwnedChat:
 
     async def session(self) -> Session | None:
         session = await self.hf.sessions.get(self.id, consistency="linearizable")
-        if session is not None and session.user_id != self._user_id:
-            raise Refusal(403, "the chat belongs to another user")
+        self._check_owner(session)
         return session
+
+    def _check_owner(self, session: Session | None) -> None:
+        if session is not None and session.user_id != self._user_id:
+            raise ChatRefused(403, "the chat belongs to another user")
 
     async def existing_session(self) -> Session:
         if (session := await self.session()) is None:
-            raise Refusal(404, "there is no such chat")
+            raise ChatRefused(404, "there is no such chat")
         return session
 
     async def rename(self, title: str) -> None:
@@ -73,20 +92,36 @@ class OwnedChat:
 
         await until_undisturbed(attempt)
 
-    async def _tasks(self) -> list[TaskRow]:
-        """The newest is first."""
-        return await self.hf.tasks.list(
-            session_id=self.id, order="desc", limit=MOST_ROWS, consistency="linearizable"
-        ).to_list()
+    async def _moment(self, query: Json | None = None) -> Moment:
+        """Reads the session, its tasks, and the page of events for a `query`, in one request."""
+        filters: Json = {"session_id": self.id, "order": "desc", "limit": MOST_ROWS}
+        paths = [path_of("sessions", self.id), with_query("tasks", filters)]
+        if query is not None:
+            paths.append(events_path(self.id, query))
+        try:
+            found, listed, *events = await read_together(self.hf, paths)
+        except HoldfastError as error:
+            if (error.status, error.problem.get("field")) != (400, "/ops/1/method"):
+                raise
+            logger.error(OLD_NODES)
+            raise ChatRefused(503, OLD_NODES) from error
+        session = found and load(Session, found)
+        self._check_owner(session)
+        first = page_of(TaskRow, listed)
+        rows = self.hf.tasks.list(**filters, consistency="linearizable")
+        tasks = await with_further_pages(first, rows)
+        page = page_of(Event, events[0]) if session and events else None
+        return Moment(session, tasks, first.next_cursor is not None, page)
 
     async def _unfinished_tasks(self) -> list[TaskRow]:
         """The answers, and the agent's other tasks in the chat's lane. The newest is first."""
         # Until its session exists, a chat has no owner, so only a task's own user may stop it.
-        is_owned = await self.session() is not None
+        moment = await self._moment()
+        is_owned = moment.session is not None
         lane = self._settings.agent_id, self.id
         return [
             task
-            for task in await self._tasks()
+            for task in moment.tasks
             if (is_owned or task.user_id == self._user_id)
             and not has_ended(task)
             and (task.type == ANSWER or (task.agent_id, task.lane) == lane)

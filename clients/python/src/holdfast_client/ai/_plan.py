@@ -9,13 +9,13 @@ from itertools import takewhile
 from typing import Any
 
 from ._calls import calls_by_id, calls_of, is_decided, with_decisions_closed, with_tool_results
-from ._errors import Refusal
+from ._errors import ChatRefused
 from ._log import Entry
 from ._validation import refusal_of
 from ._values import MAX_APPENDED, MAX_MESSAGE_BYTES, Message, is_same, size_of
 
 
-class StalePage(Refusal):
+class StalePage(ChatRefused):
     def __init__(self) -> None:
         super().__init__(409, "the chat has changed since this page loaded it")
 
@@ -125,7 +125,7 @@ def _continued(target: Message, sending: Sending) -> Message:
         if refusal := refusal_of(continued):
             raise refusal
     elif not sending.is_regenerating and any(is_decided(c) for m in others for c in calls_of(m)):
-        raise Refusal(409, "the approval request has expired, because later messages follow it")
+        raise ChatRefused(409, "the approval request has expired, because later messages follow it")
     return continued
 
 
@@ -138,7 +138,7 @@ def plan(situation: Situation, sending: Sending, position: Position) -> list[Mes
     if index is None and last["role"] == "user" and position.target_seq is None:
         return _with_earlier_results(stored, _new_messages(stored, sent), sent)
     if index is None or stored[index].get("role") != last["role"]:
-        raise Refusal(409, "the chat has changed: its last message is different")
+        raise ChatRefused(409, "the chat has changed: its last message is different")
     if not _may_change(situation, index, last, position):
         raise StalePage
     target = stored[index]

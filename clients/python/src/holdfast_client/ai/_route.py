@@ -13,7 +13,7 @@ from .._operation import encode
 from .._rows import Page, SessionRow
 from ._chat import Chat
 from ._delta import to_delta
-from ._errors import FULL, Refusal, is_full, public_error_of
+from ._errors import FULL, ChatRefused, is_full, public_error_of
 from ._options import ChatSessionFields, ChatTaskFields, Settings
 from ._requests import (
     from_seq_in,
@@ -40,17 +40,19 @@ def _json(body: object, status: int = 200) -> Response:
     return Response(encode(body), status, {"cache-control": "no-store"}, "application/json")
 
 
-def _refusal_for(error: InvalidArgument | HoldfastError) -> Refusal:
+def _refusal_for(error: InvalidArgument | HoldfastError) -> ChatRefused:
     """What a page may learn of an error."""
     if isinstance(error, InvalidArgument):
-        return Refusal(400, str(error))
+        return ChatRefused(400, str(error))
     if is_full(error):
-        return Refusal(409, FULL)
+        return ChatRefused(409, FULL)
     if error.status in (400, 409, 410, 412, 413):
-        return Refusal(error.status, error.problem.get("detail") or error.problem.get("title", ""))
+        return ChatRefused(
+            error.status, error.problem.get("detail") or error.problem.get("title", "")
+        )
     logger.warning("could not serve a chat: %s", error)
     doubt = "; the request may have been executed" if error.may_be_executed else ""
-    return Refusal(503, f"the chat is unavailable{doubt}")
+    return ChatRefused(503, f"the chat is unavailable{doubt}")
 
 
 class _Call:
@@ -89,7 +91,7 @@ class _Call:
 
     def _chat(self) -> Chat:
         if not (chat_id := self._query.get("chat")):
-            raise Refusal(400, "the parameter chat is missing")
+            raise ChatRefused(400, "the parameter chat is missing")
         return Chat(self._hf, chat_id, self._user_id, self._settings)
 
     async def _body(self) -> Any:
@@ -132,7 +134,7 @@ class _Call:
         hits: list[Json] = []
         async for found in search(self._hf, page.items, terms):
             if await self._request.is_disconnected():
-                raise Refusal(408, "the request was aborted")
+                raise ChatRefused(408, "the request was aborted")
             hits += found
         return _json({"items": hits, "next_cursor": page.next_cursor})
 
@@ -170,7 +172,7 @@ async def chat_response(
     check.label(user_id, "user_id")
     try:
         return await _Call(request, hf, user_id, settings).serve()
-    except (Refusal, InvalidArgument, HoldfastError) as error:
-        refusal = error if isinstance(error, Refusal) else _refusal_for(error)
+    except (ChatRefused, InvalidArgument, HoldfastError) as error:
+        refusal = error if isinstance(error, ChatRefused) else _refusal_for(error)
         code = {} if refusal.code is None else {"code": refusal.code}
         return _json({"message": str(refusal), **code}, refusal.status)

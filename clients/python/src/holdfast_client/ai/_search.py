@@ -7,8 +7,9 @@ from collections.abc import AsyncIterator, Iterator
 
 from .._client import AsyncHoldfast
 from .._errors import InvalidArgument
-from .._rows import SessionRow
-from ._log import Log, has_parts
+from .._rows import Event, SessionRow
+from ._log import Log, first_query_of, has_parts
+from ._reads import events_path, page_of, read_together
 from ._titles import summary_of, texts_in
 from ._values import Json, Message
 
@@ -91,10 +92,12 @@ def _shown_texts(chat: Json, messages: list[Message]) -> Iterator[tuple[str | No
     yield None, chat["title"] or ""
 
 
-async def _hit_in(hf: AsyncHoldfast, session: SessionRow, terms: list[str]) -> Json | None:
-    if (chat := summary_of(session)) is None:
+async def _hit_in(
+    hf: AsyncHoldfast, session: SessionRow, page: Json | None, terms: list[str]
+) -> Json | None:
+    if page is None or (chat := summary_of(session)) is None:
         return None
-    entries = (await Log.read(hf, session.id)).entries()
+    entries = (await Log.read(hf, session.id, first=page_of(Event, page))).entries()
     for message_id, text in _shown_texts(chat, [entry.message for entry in entries]):
         folded = _fold(text)
         if all(term in folded for term in terms):
@@ -118,7 +121,9 @@ def _groups_of(sessions: list[SessionRow]) -> list[list[SessionRow]]:
 async def search(
     hf: AsyncHoldfast, sessions: list[SessionRow], terms: list[str]
 ) -> AsyncIterator[list[Json]]:
-    """Yields the hits in each group of chats that it reads at once. Such reads share requests."""
+    """Yields the hits in each group of chats whose first pages it reads in one request."""
     for group in _groups_of(sessions):
-        hits = await asyncio.gather(*(_hit_in(hf, session, terms) for session in group))
+        pages = await read_together(hf, [events_path(each.id, first_query_of(0)) for each in group])
+        pairs = zip(group, pages, strict=True)
+        hits = await asyncio.gather(*(_hit_in(hf, session, page, terms) for session, page in pairs))
         yield [hit for hit in hits if hit is not None]

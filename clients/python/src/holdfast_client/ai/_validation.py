@@ -8,7 +8,7 @@ from typing import Any
 
 from .. import _checks as check
 from ._calls import calls_of, is_call
-from ._errors import Refusal
+from ._errors import ChatRefused
 from ._log import has_parts
 from ._values import Message, Part, why_unstorable
 
@@ -103,15 +103,15 @@ def _is_valid(part: Part) -> bool:
     return shape is not None and _matches(part, shape)
 
 
-def refusal_of(message: Message) -> Refusal | None:
+def refusal_of(message: Message) -> ChatRefused | None:
     """Why the message cannot be stored, or None if it can."""
     if reason := why_unstorable(message):
-        return Refusal(413, f"the message {reason}")
+        return ChatRefused(413, f"the message {reason}")
     # A page changes only the calls of an answer, whose other parts may be those of a newer SDK.
     parts = message["parts"] if message.get("role") == "user" else calls_of(message)
     if message["parts"] and all(map(_is_valid, parts)):
         return None
-    return Refusal(400, "a message has no parts, or one that the AI SDK does not accept")
+    return ChatRefused(400, "a message has no parts, or one that the AI SDK does not accept")
 
 
 _MESSAGE: Shape = {"id": _is_text, "role": lambda value: value in ("user", "assistant")}

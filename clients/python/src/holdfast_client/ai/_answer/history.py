@@ -6,7 +6,7 @@ from contextlib import aclosing
 from ..._background.endings import Fail
 from ..._client import AsyncTask
 from .._calls import lacks_state
-from .._errors import Refusal
+from .._errors import ChatRefused
 from .._log import Entry, Log, events_backwards, has_parts, is_message, not_a_message, unless_absent
 from .._values import Message
 from .prompt import is_own_call
@@ -59,7 +59,7 @@ def entries_of(log: Log) -> list[Entry]:
     """Fails the task if an import or the application has stored something else as a message."""
     try:
         entries = log.entries()
-    except Refusal as error:
+    except ChatRefused as error:
         raise Fail(str(error), retry=False) from None
     for entry in entries:
         _check(log.session_id, entry)
