@@ -83,7 +83,7 @@ export class Thread extends OwnedChat {
   /** Stores what is new, and creates the task, in one transaction. Returns false if the request starts no run. */
   async send(input: RunAgentInput): Promise<boolean> {
     const fields = await this.settings.task()
-    return untilUndisturbed(async () => {
+    return untilUndisturbed(async (wasBusy) => {
       const snapshot = await this.read()
       const { session, log } = snapshot
       const next = plan(snapshot, input)
@@ -99,10 +99,11 @@ export class Thread extends OwnedChat {
       }
       const title = titleOf(next.messages)
       const document = session ? undefined : await this.settings.session()
+      const unfinished = wasBusy ? this.unfinishedIn(await this.moment(), RUN) : []
       await this.hf.transaction((tx) => {
         if (session === undefined) this.createSession(tx, title, document)
         append(tx, this.id, asJson(events), { expected_seq: log.last_seq })
-        this.createTask(tx, { ...fields, id: task_id, type: RUN, payload: asJson(payload) })
+        this.createTask(tx, { ...fields, id: task_id, type: RUN, payload: asJson(payload) }, unfinished)
         if (session && title && lacksTitle(session)) tx.sessions.patch(this.id, { metadata: { title } })
       })
       return true
@@ -113,17 +114,12 @@ export class Thread extends OwnedChat {
   async stop(runId?: string): Promise<boolean> {
     const { run } = await this.read().then(({ log, status }) => (status === 'busy' ? log : { run: undefined }))
     if (runId !== undefined && runId !== run?.run_id) return false
-    const tasks = (await this.unfinishedTasks(RUN)).filter(({ id, type }) => type !== RUN || id === run?.task_id)
+    const tasks = (await this.dueTasks(RUN)).filter(({ id, type }) => type !== RUN || id === run?.task_id)
     await this.cancelAll(tasks)
     return run !== undefined || tasks.length > 0
   }
 
   async delete(): Promise<void> {
-    await untilUndisturbed(async () => {
-      const { session, task, status } = await this.read()
-      if (session === undefined) return null
-      if (task && status === 'busy') return this.cancel(task.id)
-      return this.hf.sessions.delete(this.id, { if_match: session.revision })
-    })
+    await this.deleteSession(RUN)
   }
 }

@@ -10,10 +10,12 @@ const textsOf = ({ parts }: UIMessage): string[] => parts.flatMap((part) => (par
 
 /** An assistant's message, reduced to the outputs and approvals that the stored one lacks. */
 function resultsIn(message: UIMessage, stored: UIMessage | undefined): UIMessage {
-  const parts = stored
-    ? withToolResults(stored, message).parts.filter((part, i) => part !== stored.parts[i])
-    : callsOf(message).filter((call) => isFinished(call) || call.state === 'approval-responded')
-  return { id: message.id, role: message.role, parts }
+  const changed = stored ? withToolResults(stored, message).parts.filter((part, i) => part !== stored.parts[i]) : []
+  // The page may have streamed a later version than it has loaded. If calls share an id, only the last one counts.
+  const later = callsOf(message).slice(callsOf(stored).length)
+  const byId = new Map(later.map((call) => [call.toolCallId, call]))
+  const results = [...byId.values()].filter((call) => isFinished(call) || call.state === 'approval-responded')
+  return { id: message.id, role: message.role, parts: [...changed, ...results] }
 }
 
 /** Whether another tab has already given the results that this message was sent with. */

@@ -5,7 +5,7 @@ import { safeValidateUIMessages, type UIMessage } from 'ai'
 import { ChatRefused } from '../chat/requests.js'
 import { MAX_APPENDED, MAX_MESSAGE_BYTES, isSame, sizeOf, whyUnstorable } from '../chat/values.js'
 import { callsOf, findCall, isDecided, withDecisionsClosed, withToolResults } from './calls.js'
-import type { Entry } from './log.js'
+import { isLeftBy, type Entry } from './log.js'
 
 export class StalePage extends ChatRefused {
   constructor() {
@@ -51,6 +51,14 @@ export async function refusalOf(message: UIMessage): Promise<ChatRefused | undef
 
 export function hasSeenAll({ entries, endsWithFollowed, isBusyElsewhere }: Situation, seen_seq: number): boolean {
   return !isBusyElsewhere && (endsWithFollowed || (entries.at(-1)?.seq ?? 0) === seen_seq)
+}
+
+/** Like `hasSeenAll`, but the page need not have seen the answers of these tasks, which its request stops. */
+export function mayClear(situation: Situation, seen_seq: number, task_ids: string[]): boolean {
+  const unseen = situation.entries.filter(({ seq }) => seq > seen_seq)
+  const isStopped = ({ message, event_id }: Entry): boolean =>
+    task_ids.some((id) => message.id === id || isLeftBy(id, event_id))
+  return hasSeenAll(situation, seen_seq) || (!situation.isBusyElsewhere && unseen.length > 0 && unseen.every(isStopped))
 }
 
 /** Whether the request may replace or continue the entry at `index`, and remove those after it. */

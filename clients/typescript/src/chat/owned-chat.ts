@@ -42,23 +42,31 @@ export interface Moment<Data = unknown> {
   page?: EventPage<Data>
 }
 
-/** Repeats the work while it returns undefined, or another request changes the chat first. */
-export async function untilUndisturbed<T>(work: () => Promise<T | undefined>): Promise<T> {
+/** False for a task that has never started, and waits for its time, such as a reminder. It has not joined its lane. */
+export const isDue = ({ waiting }: Task): boolean => waiting?.reason !== 'scheduled'
+
+export class ChatBusy extends ChatRefused {
+  constructor() {
+    super(409, 'the chat is busy with another task; wait for it, or stop the chat', 'BUSY')
+  }
+}
+
+/** Repeats the work while it returns undefined, another request changes the chat first, or the chat is busy. */
+export async function untilUndisturbed<T>(work: (wasBusy: boolean) => Promise<T | undefined>): Promise<T> {
   let isBusy = false
   for (let attempt = 0; attempt < MOST_ATTEMPTS; attempt++) {
-    isBusy = false
     try {
-      const result = await work()
+      const result = await work(isBusy)
       if (result !== undefined) return result
+      isBusy = false
     } catch (error) {
-      isBusy = error instanceof Conflict && error.type === 'busy'
+      isBusy = error instanceof ChatBusy || (error instanceof Conflict && error.type === 'busy')
       const isRace = isBusy || (error instanceof Conflict && error.type === 'sequence-conflict')
       if (!isRace && !(error instanceof PreconditionFailed)) throw error
     }
   }
   // The work deals with the answers that it finds, so a lane that stays busy has another task, such as a reminder.
-  if (isBusy) throw new ChatRefused(409, 'the chat is busy with another task; wait for it, or stop the chat', 'BUSY')
-  throw new ChatRefused(503, 'the chat is changing too often; try again')
+  throw isBusy ? new ChatBusy() : new ChatRefused(503, 'the chat is changing too often; try again')
 }
 
 /** One user's access to one chat. */
@@ -114,14 +122,8 @@ export class OwnedChat<Settings extends ChatSettings = ChatSettings> {
     return { session, tasks, hasFurtherReads: first.next_cursor !== null, page }
   }
 
-  /** Returns when the task has ended. */
-  protected async cancel(task_id: string): Promise<undefined> {
-    await unlessAbsent(this.hf.tasks.cancel(task_id).then(() => this.hf.tasks.wait(task_id)))
-  }
-
-  /** The answers, which have this type, and the agent's other tasks in the chat's lane. The newest is first. */
-  protected async unfinishedTasks(answer_type: string): Promise<Task[]> {
-    const { session, tasks } = await this.moment()
+  /** The answers, which have this type, and the agent's other tasks in the chat's lane, also those that are not due. */
+  protected unfinishedIn({ session, tasks }: Moment, answer_type: string): Task[] {
     const agent_id = this.settings.agent_id || session?.agent_id // CopilotKit's stop names no agent.
     // Until its session exists, a chat has no owner, so only a task's own user may stop it.
     const own = tasks.filter((task) => session !== undefined || task.user_id === this.user_id)
@@ -129,10 +131,27 @@ export class OwnedChat<Settings extends ChatSettings = ChatSettings> {
     return own.filter((task) => !hasEnded(task) && (task.type === answer_type || isInLane(task)))
   }
 
+  /** The tasks that keep the chat busy. The newest is first. */
+  protected async dueTasks(answer_type: string): Promise<Task[]> {
+    return this.unfinishedIn(await this.moment(), answer_type).filter(isDue)
+  }
+
   /** Returns when the tasks have ended. With the newest first, none of them starts in place of a cancelled one. */
-  protected async cancelAll(tasks: Task[]): Promise<void> {
+  protected async cancelAll(tasks: { id: string }[]): Promise<undefined> {
     for (const { id } of tasks) await unlessAbsent(this.hf.tasks.cancel(id))
     for (const { id } of tasks) await unlessAbsent(this.hf.tasks.wait(id))
+  }
+
+  /** Cancels the unfinished tasks, runs `beforeDeletion`, and deletes the session. False if there is none. */
+  protected deleteSession(answer_type: string, beforeDeletion?: () => Promise<void>): Promise<boolean> {
+    return untilUndisturbed(async () => {
+      const moment = await this.moment()
+      if (moment.session === undefined) return false
+      const tasks = this.unfinishedIn(moment, answer_type)
+      if (tasks.length > 0) return this.cancelAll(tasks)
+      await beforeDeletion?.()
+      return this.hf.sessions.delete(this.id, { if_match: moment.session.revision })
+    })
   }
 
   protected createSession(tx: Transaction, title: string | undefined, document: ChatSessionFields | undefined): void {
@@ -141,9 +160,10 @@ export class OwnedChat<Settings extends ChatSettings = ChatSettings> {
     tx.sessions.put(this.id, { ...document, metadata, ...owners }, { if_none_match: '*' })
   }
 
-  /** The transaction fails while another answer is unfinished. */
-  protected createTask(tx: Transaction, fields: Partial<NewTask>): void {
+  /** The transaction fails while the lane has an unfinished task, unless none of the `unfinished` ones is due. */
+  protected createTask(tx: Transaction, fields: Partial<NewTask>, unfinished: Task[]): number {
     const owners = { agent_id: this.settings.agent_id, session_id: this.id, user_id: this.user_id }
-    tx.tasks.create({ ...fields, ...owners, when_busy: 'reject', retention_ms: fields.retention_ms ?? RETENTION_MS })
+    const when_busy = unfinished.length === 0 || unfinished.some(isDue) ? 'reject' : 'queue'
+    return tx.tasks.create({ ...fields, ...owners, when_busy, retention_ms: fields.retention_ms ?? RETENTION_MS })
   }
 }

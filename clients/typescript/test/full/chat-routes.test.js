@@ -3,14 +3,15 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { test } from 'node:test'
 
+import { lastAssistantMessageIsCompleteWithToolCalls as hasOutputs } from 'ai'
 import { Fail, safeId } from 'holdfast-client'
 import { HoldfastRunner, runWith } from 'holdfast-client/ag-ui'
 import { HoldfastChats, chatHandler } from 'holdfast-client/ai'
 
 import { App as AguiApp } from '../lib/ag-ui.js'
-import { App } from '../lib/ai-app.js'
-import { textOf } from '../lib/ai-chat.js'
-import { httpError } from '../lib/ai-model.js'
+import { App, callIn, decide, never } from '../lib/ai-app.js'
+import { Page, textOf } from '../lib/ai-chat.js'
+import { calls, httpError, text, toolOf } from '../lib/ai-model.js'
 import { Cluster, until } from '../lib/cluster.js'
 import { recordInto } from '../lib/integrations.js'
 
@@ -176,11 +177,15 @@ test('an AG-UI page gets the message of a Fail, and only the type of another err
   )
 })
 
-/** Creates a task that blocks the chat, and two that do not. Returns a function that reads their statuses. */
+const TOMORROW = { delay_ms: 86_400_000 }
+const ONLY_FIRST_CANCELLED = ['cancelled', 'queued', 'queued', 'queued']
+const ALL_QUEUED = Array(4).fill('queued')
+
+/** Creates a task that blocks the chat, and three that do not. Returns a function that reads their statuses. */
 async function remind(hf, agent_id, session_id) {
-  const reminder = { agent_id, session_id, type: 'reminder', delay_ms: 3_600_000 }
+  const reminder = { agent_id, session_id, type: 'reminder' }
   const ids = []
-  for (const fields of [{}, { lane: 'apart' }, { agent_id: 'other' }]) {
+  for (const fields of [{}, TOMORROW, { lane: 'apart', ...TOMORROW }, { agent_id: 'other' }]) {
     ids.push((await hf.tasks.create({ ...reminder, ...fields })).id)
   }
   return () => Promise.all(ids.map(async (id) => (await hf.tasks.get(id)).status))
@@ -189,6 +194,7 @@ async function remind(hf, agent_id, session_id) {
 test('an AI SDK chat names the task that blocks it, and a stop cancels that task', async (t) => {
   const app = new App(t, hf)
   const page = await app.open(['A'])
+  await app.worker.close()
   const statuses = await remind(hf, app.id, app.id)
   for (const request of [() => page.sendMessage({ text: 'B' }), () => page.regenerate()]) {
     page.clearError()
@@ -199,10 +205,12 @@ test('an AI SDK chat names the task that blocks it, and a stop cancels that task
 
   const { id } = await app.task(1)
   await app.route(new Request(`http://127.0.0.1/?chat=${app.id}&task=${id}`, { method: 'DELETE' }))
-  assert.deepEqual(await statuses(), ['queued', 'queued', 'queued'], 'a late stop cancels nothing')
+  assert.deepEqual(await statuses(), ALL_QUEUED, 'a late stop cancels nothing')
   await new HoldfastChats(app.connection).stop(app.id)
-  assert.deepEqual(await statuses(), ['cancelled', 'queued', 'queued'])
+  assert.deepEqual(await statuses(), ONLY_FIRST_CANCELLED)
+  app.startWorker()
   assert.deepEqual((await app.open(['C'])).messages.map(textOf), ['A', 'A!', 'C', 'C!'])
+  assert.deepEqual(await statuses(), ONLY_FIRST_CANCELLED)
 })
 
 test('a stop of an answer also cancels the task that waits behind it', async (t) => {
@@ -212,11 +220,97 @@ test('a stop of an answer also cancels the task that waits behind it', async (t)
   const sending = page.sendMessage({ text: 'A' })
   await app.task(1, ({ status }) => status === 'running')
   const statuses = await remind(hf, app.id, app.id)
+  const other = new Page({ id: app.id, transport: app.connection })
+  await other.sendMessage({ text: 'B' })
+  assert.deepEqual([other.error.status, (await app.task(1, Boolean)).cancelling], [409, false])
   await page.stop()
   await sending
   assert.equal((await app.task(1)).status, 'cancelled')
   await until(async () => (await statuses())[0] !== 'queued')
-  assert.deepEqual(await statuses(), ['cancelled', 'queued', 'queued'])
+  assert.deepEqual(await statuses(), ONLY_FIRST_CANCELLED)
+})
+
+test('a task that is not due neither blocks nor answers a chat, and only a deletion cancels it', async (t) => {
+  const app = new App(t, hf)
+  const later = { agent_id: app.id, session_id: app.id, user_id: 'ann', ...TOMORROW }
+  const ids = await Promise.all(['reminder', 'answer'].map(async (type) => (await hf.tasks.create({ ...later, type })).id))
+  const statuses = () => Promise.all(ids.map(async (id) => (await hf.tasks.get(id)).status))
+  const page = await app.open(['A', 'B'])
+  await page.regenerate()
+  await page.endsWith(hf, ['A', 'A!', 'B', 'B!'])
+  const chats = new HoldfastChats(app.connection)
+  await chats.stop(app.id)
+  await page.transport.clear()
+  assert.deepEqual([page.messages, await statuses()], [[], ['queued', 'queued']])
+  await chats.delete(app.id)
+  assert.deepEqual(await statuses(), ['cancelled', 'cancelled'])
+})
+
+/** Starts a reminder that has stored a tool's result, and never ends. Returns its id, and a page that lacks that result. */
+async function startReminder(app) {
+  const page = await app.open(['A'])
+  await hf.sessions.append(app.id, eventsOf([message('r', 'user', 'look')]))
+  await page.resumeStream()
+  app.say = () => text('Half', never)
+  const { id } = await hf.tasks.create({ agent_id: app.id, session_id: app.id, user_id: 'ann', type: 'reminder' })
+  await until(async () => (await hf.sessions.get(app.id)).event_count === 4)
+  return { id, page }
+}
+
+for (const [action, remove] of Object.entries({
+  clearing: (_, page) => page.transport.clear(),
+  deleting: (app) => new HoldfastChats(app.connection).delete(app.id),
+})) {
+  test(`${action} a chat first stops the reminder that is answering in it`, async (t) => {
+    const app = new App(t, hf)
+    const { id, page } = await startReminder(app)
+    await remove(app, page)
+    assert.equal((await hf.tasks.get(id)).status, 'cancelled')
+    assert.equal((await hf.sessions.get(app.id))?.event_count ?? 0, 0)
+  })
+}
+
+test('clearing spares a message that arrives while it stops a reminder', async (t) => {
+  let beforeCancel
+  const fetchAfter = async (url, init) => (url.includes('/cancel') && (await beforeCancel()), fetch(url, init))
+  const app = new App(t, hf)
+  const { page } = await startReminder(app)
+  app.route = chatHandler(cluster.client({ fetch: fetchAfter }), { agent_id: app.id, user: () => 'ann' })
+  beforeCancel = () => hf.sessions.append(app.id, eventsOf([message('note', 'assistant')]))
+  await assert.rejects(page.transport.clear(), { status: 409 })
+  assert.ok(page.messages.some(({ id }) => id === 'note'))
+})
+
+test("an approval keeps the application's events, and a regeneration removes them", async (t) => {
+  const app = new App(t, hf)
+  const page = await app.open(['pay'])
+  const { last_seq } = await hf.sessions.append(app.id, [{ id: 'asked', type: 'audit', data: 1 }])
+  const outline = async () => (await hf.sessions.events(app.id).toArray()).map(({ seq, id, data }) => data.role ?? [seq, id])
+  await decide(page, true)
+  await page.shows('pay!')
+  await app.task(2)
+  assert.deepEqual(await outline(), ['user', 'assistant', [last_seq, 'asked'], 'assistant'])
+  const reloaded = await app.open()
+  assert.deepEqual([reloaded.messages.map(textOf), callIn(reloaded.lastMessage).output], [['pay', 'pay!'], 'receipt'])
+  await reloaded.regenerate()
+  assert.deepEqual(await outline(), ['user', 'assistant'])
+})
+
+test("a page's tool is called three times in a row, and each output is stored", async (t) => {
+  const app = new App(t, hf)
+  let [n_calls, n_runs] = [0, 0]
+  const reply = ({ results }) => (++n_calls < 9 && results.length < 3 ? calls(`ask/${n_calls}`) : text('Done'))
+  app.generate = (context) => app.answer(context, reply, { ask: toolOf() })
+  const onToolCall = ({ toolCall }) => void page.addToolOutput({ ...toolCall, tool: 'ask', output: ++n_runs })
+  const page = await app.open([], { onToolCall, sendAutomaticallyWhen: hasOutputs })
+  await page.sendMessage({ text: 'A' })
+  await until(() => textOf(page.lastMessage) === 'Done' && page.status === 'ready')
+  assert.deepEqual([n_calls, n_runs], [4, 3])
+  app.generate = App.prototype.generate
+  await page.sendMessage({ text: 'B' }) // The check for `setMessages` must not refuse this.
+  assert.ifError(page.error)
+  const outputs = (await page.log(hf))[1].parts.flatMap(({ output }) => output ?? [])
+  assert.deepEqual(outputs, [1, 2, 3])
 })
 
 for (const action of ['clear', 'delete']) {
@@ -257,14 +351,19 @@ for (const [name, stop] of Object.entries(STOPS)) {
   test(`an AG-UI thread names the task that blocks it, and the ${name}'s stop cancels that task`, async (t) => {
     const app = await AguiApp.start(t, cluster)
     await app.page().ask('A')
+    await app.hf.agents.patch('assistant', { paused: true })
     const statuses = await remind(app.hf, 'assistant', 'chat')
     const page = await app.open()
     await assert.rejects(page.ask('B'), /409.*busy with another task.*BUSY/s)
     await stop(app, 'bob')
-    assert.deepEqual(await statuses(), ['queued', 'queued', 'queued'])
+    assert.deepEqual(await statuses(), ALL_QUEUED)
     await stop(app, 'ada')
-    assert.deepEqual(await statuses(), ['cancelled', 'queued', 'queued'])
+    assert.deepEqual(await statuses(), ONLY_FIRST_CANCELLED)
+    await app.hf.agents.patch('assistant', { paused: false })
     await page.send()
     await app.assertTexts(page, ['A', 'A!', 'B', 'B!'])
+    assert.deepEqual(await statuses(), ONLY_FIRST_CANCELLED)
+    await app.request('DELETE', '?chat=chat&chat_action=delete')
+    assert.deepEqual(await statuses(), ['cancelled', 'cancelled', 'queued', 'queued'])
   })
 }

@@ -21,7 +21,7 @@ from ._log import (
     is_overtaken,
     not_a_message,
 )
-from ._owned_chat import OwnedChat, has_ended, until_undisturbed
+from ._owned_chat import ChatBusy, OwnedChat, has_ended, is_due, until_undisturbed
 from ._plan import Position, Sending, Situation, StalePage, plan
 from ._threads import delete_thread
 from ._titles import lacks_title, title_of
@@ -33,6 +33,8 @@ from ._values import MAX_APPENDED, Json, Message, is_same
 class Snapshot:
     state: ChatState
     log: Log
+    unfinished: list[TaskRow]
+    """The answers and the lane's other tasks, also those that are not due."""
     session: Session | None = None
     newest: TaskRow | None = None
     """The most recently created answer that is still stored."""
@@ -41,6 +43,11 @@ class Snapshot:
     def last(self) -> Entry | None:
         return self.state.entries[-1] if self.state.entries else None
 
+    @property
+    def due(self) -> list[TaskRow]:
+        """The tasks that keep the chat busy."""
+        return [*filter(is_due, self.unfinished)]
+
     def situation_at(self, position: Position) -> Situation:
         newest, last, task_id = self.newest, self.last, self.state.task_id
         ends_with_followed = (
@@ -48,6 +55,8 @@ class Snapshot:
             and newest.id == position.following
             and last is not None
             and last.message.get("role") == "assistant"
+            # Otherwise, the application has appended it.
+            and (last.event_id is not None or last.message.get("id") == newest.id)
             # A failed task is kept longer than later ones, so it may only seem to be the newest.
             and (newest.status != "failed" or is_left_by(newest.id, last.event_id))
         )
@@ -69,9 +78,21 @@ class Snapshot:
             return kept - 1
         return kept
 
+    def rewinding_seq(self, kept: int, added: list[Message]) -> int:
+        """Where to rewind so that `kept` entries stay.
+
+        A new version of the last answer spares the application's events.
+        """
+        replaced = self.state.entries[kept:]
+        if not replaced or replaced[0].seq == 0:
+            return self.state.last_seq
+        if len(replaced) == 1 and added and added[0].get("role") == "assistant":
+            return self.log.seq_before_last(replaced[0].message)
+        return self.log.seq_before(replaced[0].message)
+
 
 def _answers_among(tasks: list[TaskRow]) -> list[TaskRow]:
-    return [task for task in tasks if task.type == ANSWER]
+    return [task for task in tasks if task.type == ANSWER and is_due(task)]
 
 
 def _oldest_unfinished(answers: list[TaskRow]) -> str | None:
@@ -123,7 +144,7 @@ class Chat(OwnedChat):
         async def repair() -> bool:
             return await self._repair(await self._snapshot(END))
 
-        tasks = await self._unfinished_tasks()
+        tasks = [*filter(is_due, self._unfinished_in(await self._moment()))]
         if any(task_id in (None, task.id) for task in tasks):
             await self._cancel([t.id for t in tasks if task_id in (None, t.id) or t.type != ANSWER])
             await until_undisturbed(repair)
@@ -144,6 +165,8 @@ class Chat(OwnedChat):
         # checked only then.
         is_continuing = last["id"] == state.task_id
         messages = [] if is_continuing else plan(snapshot.situation_at(position), sending, position)
+        if any(task.type != ANSWER for task in snapshot.due):
+            raise ChatBusy
         if state.task_id is not None:
             await self._cancel([state.task_id])
             return None
@@ -153,33 +176,44 @@ class Chat(OwnedChat):
         return await self._commit(snapshot, messages, {**sending.fields, "message_id": last["id"]})
 
     async def clear(self, position: Position) -> None:
-        """Removes all messages, and the title."""
-        await until_undisturbed(partial(self._try_to_remove, position))
+        """Stops the tasks that keep the chat busy, and removes all messages and the title."""
+        stopped = [position.following] if position.following else []
+        await until_undisturbed(partial(self._try_to_clear, position, stopped))
+
+    async def _try_to_clear(self, position: Position, stopped: list[str]) -> bool | None:
+        """Adds the ids of the tasks that it cancels to `stopped`."""
+        seen_seq = position.seen_seq or 0
+        snapshot = await self._snapshot(seen_seq)
+        if (session := snapshot.session) is None:
+            return False
+        task_ids = [task.id for task in snapshot.due]
+        stopped += task_ids
+        if not snapshot.situation_at(position).may_clear(seen_seq, stopped):
+            raise StalePage
+        if task_ids:
+            await self._cancel(task_ids)
+            return None
+        await delete_thread(self.hf, self.id)
+        async with self.hf.transaction() as tx:
+            tx.sessions.rewind(self.id, 0, expected_seq=session.last_seq, if_match=session.revision)
+            tx.sessions.patch(self.id, metadata={"title": None})
+        await delete_further_parts(self.hf, self.id)
+        return True
 
     async def delete(self) -> None:
-        await until_undisturbed(partial(self._try_to_remove, None))
+        """Also cancels the tasks that are not due."""
+        await until_undisturbed(self._try_to_delete)
 
-    async def _try_to_remove(self, clearing: Position | None) -> bool | None:
-        """Clears the chat for the page at this position, or else deletes it."""
-        snapshot = await self._snapshot(END)
-        session, state = snapshot.session, snapshot.state
-        if session is None:
+    async def _try_to_delete(self) -> bool | None:
+        moment = await self._moment()
+        if moment.session is None:
             return False
-        if clearing and not snapshot.situation_at(clearing).is_seen(clearing.seen_seq or 0):
-            raise StalePage
-        if state.task_id is not None:
-            await self._cancel([state.task_id])
+        if tasks := self._unfinished_in(moment):
+            await self._cancel([task.id for task in tasks])
             return None
         # The thread goes first, because a repeated request needs the session to know its owner.
         await delete_thread(self.hf, self.id)
-        if clearing:
-            async with self.hf.transaction() as tx:
-                tx.sessions.rewind(
-                    self.id, 0, expected_seq=state.last_seq, if_match=session.revision
-                )
-                tx.sessions.patch(self.id, metadata={"title": None})
-        else:
-            await self.hf.sessions.delete(self.id, if_match=session.revision)
+        await self.hf.sessions.delete(self.id, if_match=moment.session.revision)
         await delete_further_parts(self.hf, self.id)
         return True
 
@@ -198,8 +232,9 @@ class Chat(OwnedChat):
         """None if the log changes between two requests: the tasks and log could lack an answer."""
         initial = [Entry(0, None, None, message) for message in self._settings.initial_messages]
         moment = await self._moment(first_query_of(from_seq))
+        unfinished = self._unfinished_in(moment)
         if (session := moment.session) is None:
-            return Snapshot(ChatState(initial), Log(self.id))
+            return Snapshot(ChatState(initial), Log(self.id), unfinished)
         log = await Log.read(self.hf, self.id, from_seq, moment.page)
         answers = _answers_among(moment.tasks)
         task_id = _oldest_unfinished(answers)
@@ -214,7 +249,7 @@ class Chat(OwnedChat):
         state = ChatState(
             entries, session.last_seq, task_id, None if is_whole else session.first_seq
         )
-        return Snapshot(state, log, session, answers[0] if answers else None)
+        return Snapshot(state, log, unfinished, session, answers[0] if answers else None)
 
     async def _repair(self, snapshot: Snapshot) -> bool:
         """Stores the last message in its final form, if its task ended while no worker had it.
@@ -242,10 +277,7 @@ class Chat(OwnedChat):
         session, state, entries = snapshot.session, snapshot.state, snapshot.state.entries
         kept = snapshot.count_kept(messages)
         added = messages[kept:]
-        is_rewinding = kept < len(entries) and entries[kept].seq > 0
-        after_seq = (
-            snapshot.log.seq_before(entries[kept].message) if is_rewinding else state.last_seq
-        )
+        after_seq = snapshot.rewinding_seq(kept, added)
         is_first = not entries or entries[0].seq == 0
         title = title_of(messages) if is_first else None
         task_id = new_id()
@@ -259,7 +291,7 @@ class Chat(OwnedChat):
                 )
             for i in range(0, len(added), MAX_APPENDED):
                 tx.sessions.append(self.id, [*map(event_of, added[i : i + MAX_APPENDED])])
-            creation = self._create_answer(tx, task_id, payload)
+            creation = self._create_answer(tx, task_id, payload, snapshot.unfinished)
             if session is not None and title is not None and lacks_title(session):
                 tx.sessions.patch(self.id, metadata={"title": title})
 

@@ -226,13 +226,16 @@ class Log:
         versions = (event.seq for event in self.events if _is_version(event, message))
         return next(versions, self.last_seq + 1) - 1
 
+    def seq_before_last(self, message: Message) -> int:
+        """Where to rewind to remove the last message's versions that no other event follows."""
+        old = [*takewhile(lambda each: _is_version(each, message), reversed(self.events))]
+        return old[-1].seq - 1 if old else self.last_seq
+
     def replace_last(self, tx: Operations, event: NewEvent) -> None:
         """Appends a version of the last message.
 
         Removes its earlier versions, unless other events would go with them.
         """
-        old = [*takewhile(lambda each: _is_version(each, event["data"]), reversed(self.events))]
-        if old:
-            after_seq = old[-1].seq - 1
+        if (after_seq := self.seq_before_last(event["data"])) < self.last_seq:
             tx.sessions.rewind(self.session_id, after_seq, expected_seq=self.last_seq, or_skip=True)
         tx.sessions.append(self.session_id, [event])

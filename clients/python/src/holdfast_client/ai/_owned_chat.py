@@ -40,24 +40,34 @@ def has_ended(task: TaskChange) -> bool:
     return task.status not in ("queued", "running")
 
 
+def is_due(task: TaskRow) -> bool:
+    """False for a task that has never started, and waits for its time, such as a reminder."""
+    return task.waiting is None or task.waiting.reason != "scheduled"
+
+
+class ChatBusy(ChatRefused):
+    def __init__(self) -> None:
+        message = "the chat is busy with another task; wait for it, or stop the chat"
+        super().__init__(409, message, "BUSY")
+
+
 async def until_undisturbed[T](work: Callable[[], Awaitable[T | None]]) -> T:
-    """Repeats the work while it returns None, or another request changes the chat first."""
+    """Repeats the work while it returns None, or another request changes or occupies the chat."""
     is_busy = False
     for _ in range(MOST_ATTEMPTS):
         is_busy = False
         try:
             if (result := await work()) is not None:
                 return result
+        except ChatBusy:
+            is_busy = True
         except (Conflict, PreconditionFailed) as error:
             is_busy = error.type == "busy"
             if isinstance(error, Conflict) and not is_busy and error.type != "sequence-conflict":
                 raise
     # The work deals with the answers that it finds, so a lane that stays busy has another task,
     # such as a reminder.
-    if is_busy:
-        message = "the chat is busy with another task; wait for it, or stop the chat"
-        raise ChatRefused(409, message, "BUSY")
-    raise ChatRefused(503, "the chat is changing too often; try again")
+    raise ChatBusy() if is_busy else ChatRefused(503, "the chat is changing too often; try again")
 
 
 class OwnedChat:
@@ -113,10 +123,9 @@ class OwnedChat:
         page = page_of(Event, events[0]) if session and events else None
         return Moment(session, tasks, first.next_cursor is not None, page)
 
-    async def _unfinished_tasks(self) -> list[TaskRow]:
-        """The answers, and the agent's other tasks in the chat's lane. The newest is first."""
+    def _unfinished_in(self, moment: Moment) -> list[TaskRow]:
+        """The answers, and the agent's other tasks in the chat's lane, also if they are not due."""
         # Until its session exists, a chat has no owner, so only a task's own user may stop it.
-        moment = await self._moment()
         is_owned = moment.session is not None
         lane = self._settings.agent_id, self.id
         return [
@@ -151,8 +160,8 @@ class OwnedChat:
         }
         tx.sessions.put(self.id, **fields, if_none_match="*")
 
-    def _create_answer(self, tx: Operations, task_id: str, payload: Json) -> int:
-        """The transaction fails while another answer is unfinished."""
+    def _create_answer(self, tx: Operations, task_id: str, payload: Json, unfinished: list[TaskRow]) -> int:
+        """The transaction fails while the lane has a task, unless no `unfinished` one is due."""
         chosen = {name: value for name, value in self._settings.task.items() if value is not None}
         fields: dict[str, Any] = {"retention_ms": RETENTION_MS, **chosen}
         return tx.tasks.create(
@@ -162,6 +171,6 @@ class OwnedChat:
             payload=payload,
             session_id=self.id,
             user_id=self._user_id,
-            when_busy="reject",
+            when_busy="reject" if not unfinished or any(map(is_due, unfinished)) else "queue",
             **fields,
         )

@@ -10,7 +10,7 @@ from typing import Any
 
 from ._calls import calls_by_id, calls_of, is_decided, with_decisions_closed, with_tool_results
 from ._errors import ChatRefused
-from ._log import Entry
+from ._log import Entry, is_left_by
 from ._validation import refusal_of
 from ._values import MAX_APPENDED, MAX_MESSAGE_BYTES, Message, is_same, size_of
 
@@ -56,6 +56,17 @@ class Situation:
     def is_seen(self, seen_seq: int) -> bool:
         last_seq = self.entries[-1].seq if self.entries else 0
         return not self.is_busy_elsewhere and (self.ends_with_followed or last_seq == seen_seq)
+
+    def may_clear(self, seen_seq: int, task_ids: list[str]) -> bool:
+        """Like `is_seen`, but ignores the answers of these tasks, which the request stops."""
+
+        def is_stopped(entry: Entry) -> bool:
+            message_id = entry.message.get("id")
+            return any(id == message_id or is_left_by(id, entry.event_id) for id in task_ids)
+
+        unseen = [entry for entry in self.entries if entry.seq > seen_seq]
+        has_only_stopped = bool(unseen) and all(map(is_stopped, unseen))
+        return self.is_seen(seen_seq) or (has_only_stopped and not self.is_busy_elsewhere)
 
 
 def _may_change(situation: Situation, index: int, last: Message, position: Position) -> bool:
