@@ -12,10 +12,11 @@ from pathlib import Path
 import pytest
 from starlette.middleware.base import BaseHTTPMiddleware
 from starlette.requests import Request
+from starlette.responses import Response
 
 from cluster import PATIENCE_S
 from holdfast_client import AsyncHoldfast, InvalidArgument
-from holdfast_client.ai import chat_response
+from holdfast_client.ai import ChatRefused, ServerChat, chat_response
 from relay import Relay
 
 OWNERS = {"agent_id": "assistant", "user_id": "ann"}
@@ -162,6 +163,40 @@ async def test_a_wrong_option_raises(hf, argument, options):
     assert caught.value.argument == argument
 
 
+async def test_a_wrong_result_or_status_of_on_send_raises_and_stores_nothing(hf):
+    def send_with(outcome):
+        def on_send(_):
+            if isinstance(outcome, Exception):
+                raise outcome
+            return outcome
+
+        return call(hf, "POST", "chat=c&from_seq=0", piece(question(TEXT)), on_send=on_send)
+
+    for result in False, [], "no", Response():
+        with pytest.raises(TypeError, match="a dict or None"):
+            await send_with(result)
+    for status in 399, 409, 500, "429":
+        with pytest.raises(ValueError, match="from 400 to 499"):
+            await send_with(ChatRefused(status, "No."))
+    for status in 400, 499:
+        assert await send_with(ChatRefused(status, "No.")) == (status, {"message": "No."})
+    assert hf.sessions.get("c") is None
+
+
+async def test_on_send_gets_the_request_and_copies_and_cannot_add_effects_later(hf):
+    sends = []
+
+    async def on_send(send):
+        sends.append(send)
+        send.changed[0]["parts"][0]["text"] = "changed"
+
+    await call(hf, "POST", "chat=c&from_seq=0", piece(question(TEXT)), on_send=on_send)
+    [stored] = await ServerChat(hf.as_async(), **OWNERS, session_id="c").messages()
+    assert (sends[0].request.method, sends[0].body, stored["parts"]) == ("POST", None, [TEXT])
+    with pytest.raises(InvalidArgument, match="already sent"):
+        sends[0].effects.items.put("late", 1)
+
+
 async def test_the_blocking_client_is_refused(hf):
     with pytest.raises(InvalidArgument, match="hf must be an AsyncHoldfast"):
         await chat_response(Request(scope_of("GET", "")), hf, **OWNERS)
@@ -278,7 +313,10 @@ async def test_a_snippet_is_found_far_into_a_text_that_folding_lengthens(hf):
 
 @pytest.mark.parametrize(
     ("name", "unwanted"),
-    [("chat_thread_id, _log", "starlette"), ("chat_response", "langgraph langchain_core pydantic")],
+    [
+        ("ChatSend, ServerChat, _log", "starlette"),
+        ("chat_response", "langgraph langchain_core pydantic"),
+    ],
 )
 def test_only_the_route_imports_starlette_and_it_imports_no_framework(name, unwanted):
     code = f"import sys\nfrom holdfast_client.ai import {name}\nprint(*sys.modules)"

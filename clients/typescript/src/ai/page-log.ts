@@ -146,7 +146,7 @@ export class PageLog {
   noteRefusal(messages: UIMessage[], status: number): void {
     const last_bytes = sizeOf(messages.slice(-1))
     for (const message of messages) {
-      const isCause = status === 413 ? sizeOf(message) > last_bytes : status === 409
+      const isCause = status === 413 ? sizeOf(message) > last_bytes : status === 409 || status === 422
       if (isCause || message === messages.at(-1)) this.#refused.add(message.id)
     }
   }

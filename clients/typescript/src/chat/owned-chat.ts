@@ -71,17 +71,15 @@ export async function untilUndisturbed<T>(work: (wasBusy: boolean) => Promise<T 
 
 /** One user's access to one chat. */
 export class OwnedChat<Settings extends ChatSettings = ChatSettings> {
-  /** Of the session. */
-  readonly id: string
-
   constructor(
     readonly hf: Client,
+    /** Empty if only the session's id is known. */
     readonly chat_id: string,
     readonly user_id: string,
     readonly settings: Settings,
-  ) {
-    this.id = safeId(chat_id)
-  }
+    /** Of the session. */
+    readonly id = safeId(chat_id),
+  ) {}
 
   async session(): Promise<Session | undefined> {
     const session = await this.hf.sessions.get(this.id, { consistency: 'linearizable' })

@@ -137,6 +137,20 @@ for (const framework of FRAMEWORKS) {
     assert.deepEqual(statesOf(page.lastMessage).sort(), ['output-available', 'output-available', 'output-denied'])
   })
 
+  test(`${framework}: a copy of a chat is answered, also after the server has appended a message`, async (t) => {
+    const app = await PythonApp.start(t, framework)
+    const chatOf = (session_id) => new python.ServerChat(hf, { agent_id: 'assistant', user_id: 'ann', session_id })
+    await app.open(['look'])
+    const id = hf.newId()
+    await chatOf(id).append(await chatOf(app.id).messages())
+    const page = await app.open(['one'], { id })
+    await chatOf(id).append([{ id: 'note', role: 'assistant', parts: [{ type: 'text', text: 'A note' }] }])
+    await page.sendMessage({ text: 'two' })
+    await page.endsWith(hf, ['look', 'Half and look', 'one', 'Half and one', 'A note', 'two', 'Half and two'])
+    assert.equal(await count('look'), 1)
+    for (const each of [id, app.id]) await chatOf(each).delete()
+  })
+
   test(`${framework}: no question ends the chat or runs a tool, and a page gets no internal error`, async (t) => {
     const approval = { id: 'c', approved: true }
     const parts = [

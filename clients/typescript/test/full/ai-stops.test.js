@@ -8,7 +8,7 @@ import * as current from 'holdfast-client/ai'
 import { App, never } from '../lib/ai-app.js'
 import { textOf } from '../lib/ai-chat.js'
 import { toolOf } from '../lib/ai-model.js'
-import { Cluster, until } from '../lib/cluster.js'
+import { Cluster, rounds, until } from '../lib/cluster.js'
 import { gate } from '../lib/integrations.js'
 import { SERVICES, startService } from '../lib/reasoning-services.js'
 import { importRelease } from '../lib/releases.js'
@@ -98,6 +98,7 @@ async function forEachStop(t, name, check) {
 
 function testService(name) {
   const test = testOf(name, SERVICES)
+  const testInFullRun = rounds(0, 1) > 0 ? test : () => {}
 
   test(`${name}: after a stop at each chunk, the next message is answered with the partial text`, async (t) => {
     const stops = await forEachStop(t, name, async (app, page) => {
@@ -116,6 +117,15 @@ function testService(name) {
     await forEachStop(t, name, async (_, page) => {
       await assertAnswers(page, null)
       await assertAnswers(page)
+    })
+  })
+
+  testInFullRun(`${name}: after a stop at each chunk, a copy of the chat is answered`, async (t) => {
+    await forEachStop(t, name, async (app) => {
+      const chatOf = (session_id) => new current.ServerChat(hf, { agent_id: app.id, user_id: 'ann', session_id })
+      const id = hf.newId()
+      await chatOf(id).append(await chatOf(app.id).messages())
+      await assertAnswers(await app.open([], { id }))
     })
   })
 

@@ -12,6 +12,7 @@ import {
 import type { Express, Request as ExpressRequest } from 'express'
 import { Holdfast } from 'holdfast-client'
 import { HoldfastChatTransport, answerWith, chatHandler, durable, expressChatHandler, stepOf } from 'holdfast-client/ai'
+import { ChatRefused, ServerChat } from 'holdfast-client/ai'
 
 type Message = UIMessage<{ model: string }>
 
@@ -41,6 +42,17 @@ export const attach = (chat: AbstractChat<Message>): Promise<void> => transport.
 export const work = (): Promise<void> => hf.worker('assistant', answer).done
 export const mount = (app: Express): unknown =>
   app.all('/chat', expressChatHandler(hf, { agent_id: 'assistant', user: (req: ExpressRequest) => req.get('user') }))
+export const limited = expressChatHandler(hf, {
+  agent_id: 'assistant',
+  user: (req: ExpressRequest) => req.get('user'),
+  async onSend({ request, changed, effects }) {
+    if (changed.length > 1) throw new ChatRefused(429, 'No more today.')
+    effects.items.add('used', 1)
+    return { plan: request.get('plan') }
+  },
+})
+export const shared = (session_id: string): Promise<UIMessage[]> =>
+  new ServerChat(hf, { agent_id: 'assistant', user_id: 'ada', session_id }).messages()
 // @ts-expect-error -- the function must return chunks
 export const wrong = answerWith(() => streamText({ model: 'default', prompt: 'Hi' }))
 

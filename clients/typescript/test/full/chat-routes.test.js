@@ -1,4 +1,4 @@
-// How the chat routes read a chat, and what they tell a page about failed tasks and other tasks in a chat's lane.
+// How the chat routes read a chat, what they do about failed tasks and other tasks in its lane, onSend, and ServerChat.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { test } from 'node:test'
@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { lastAssistantMessageIsCompleteWithToolCalls as hasOutputs } from 'ai'
 import { Fail, safeId } from 'holdfast-client'
 import { HoldfastRunner, runWith } from 'holdfast-client/ag-ui'
-import { HoldfastChats, chatHandler } from 'holdfast-client/ai'
+import { ChatRefused, HoldfastChats, ServerChat, chatHandler } from 'holdfast-client/ai'
 
 import { App as AguiApp } from '../lib/ag-ui.js'
 import { App, callIn, decide, never } from '../lib/ai-app.js'
@@ -233,7 +233,8 @@ test('a stop of an answer also cancels the task that waits behind it', async (t)
 test('a task that is not due neither blocks nor answers a chat, and only a deletion cancels it', async (t) => {
   const app = new App(t, hf)
   const later = { agent_id: app.id, session_id: app.id, user_id: 'ann', ...TOMORROW }
-  const ids = await Promise.all(['reminder', 'answer'].map(async (type) => (await hf.tasks.create({ ...later, type })).id))
+  const ids = []
+  for (const type of ['reminder', 'answer']) ids.push((await hf.tasks.create({ ...later, type })).id)
   const statuses = () => Promise.all(ids.map(async (id) => (await hf.tasks.get(id)).status))
   const page = await app.open(['A', 'B'])
   await page.regenerate()
@@ -246,7 +247,7 @@ test('a task that is not due neither blocks nor answers a chat, and only a delet
   assert.deepEqual(await statuses(), ['cancelled', 'cancelled'])
 })
 
-/** Starts a reminder that has stored a tool's result, and never ends. Returns its id, and a page that lacks that result. */
+/** Starts a reminder that stores a tool's result and never ends. Returns its id, and a page without that result. */
 async function startReminder(app) {
   const page = await app.open(['A'])
   await hf.sessions.append(app.id, eventsOf([message('r', 'user', 'look')]))
@@ -285,7 +286,8 @@ test("an approval keeps the application's events, and a regeneration removes the
   const app = new App(t, hf)
   const page = await app.open(['pay'])
   const { last_seq } = await hf.sessions.append(app.id, [{ id: 'asked', type: 'audit', data: 1 }])
-  const outline = async () => (await hf.sessions.events(app.id).toArray()).map(({ seq, id, data }) => data.role ?? [seq, id])
+  const outline = async () =>
+    (await hf.sessions.events(app.id).toArray()).map(({ seq, id, data }) => data.role ?? [seq, id])
   await decide(page, true)
   await page.shows('pay!')
   await app.task(2)
@@ -351,7 +353,7 @@ for (const [name, stop] of Object.entries(STOPS)) {
   test(`an AG-UI thread names the task that blocks it, and the ${name}'s stop cancels that task`, async (t) => {
     const app = await AguiApp.start(t, cluster)
     await app.page().ask('A')
-    await app.hf.agents.patch('assistant', { paused: true })
+    await app.hf.agents.pause('assistant', 3_600_000)
     const statuses = await remind(app.hf, 'assistant', 'chat')
     const page = await app.open()
     await assert.rejects(page.ask('B'), /409.*busy with another task.*BUSY/s)
@@ -359,7 +361,7 @@ for (const [name, stop] of Object.entries(STOPS)) {
     assert.deepEqual(await statuses(), ALL_QUEUED)
     await stop(app, 'ada')
     assert.deepEqual(await statuses(), ONLY_FIRST_CANCELLED)
-    await app.hf.agents.patch('assistant', { paused: false })
+    await app.hf.agents.resume('assistant')
     await page.send()
     await app.assertTexts(page, ['A', 'A!', 'B', 'B!'])
     assert.deepEqual(await statuses(), ONLY_FIRST_CANCELLED)
@@ -367,3 +369,167 @@ for (const [name, stop] of Object.entries(STOPS)) {
     assert.deepEqual(await statuses(), ['cancelled', 'cancelled', 'queued', 'queued'])
   })
 }
+
+/** The page's tool `ask` has no `execute`. */
+function withPageTool(app) {
+  const reply = ({ question, results, prompt }) => {
+    app.prompts.push(prompt)
+    return ['ask', 'pay'].includes(question) && results.length === 0 ? calls(`${question}/${hf.newId()}`) : text('Done')
+  }
+  const tools = { ask: toolOf(), pay: toolOf(() => 'receipt', { needsApproval: true }) }
+  return Object.assign(app, { generate: (context) => app.answer(context, reply, tools) })
+}
+
+const giveOutput = (page, output) =>
+  page.addToolOutput({ tool: 'ask', toolCallId: callIn(page.lastMessage).toolCallId, output })
+
+test('onSend sees each request that starts an answer, and the worker gets its result and the body', async (t) => {
+  const sends = []
+  function onSend({ request, user_id, chat_id, changed, body, effects }) {
+    assert.deepEqual([request.method, user_id, chat_id], ['POST', 'ann', app.id])
+    sends.push([changed.map((each) => callIn(each)?.state ?? textOf(each)), body])
+    effects.items.add(`@session/${chat_id}/sends`, 1)
+    return { number: sends.length }
+  }
+  const app = withPageTool(new App(t, hf, { onSend, initialMessages: [message('hi', 'assistant')] }))
+  const { generate } = app
+  const given = []
+  app.generate = (context) => (given.push([context.context, context.body]), generate(context))
+  const page = await app.open([], { transport: { ...app.connection, body: async () => ({ model: 'small' }) } })
+  await page.sendMessage({ text: 'A' }, { body: { model: 'large', context: { number: 0 } } })
+  await page.regenerate()
+  await page.sendMessage({ text: 'pay', messageId: page.messages[1].id })
+  await decide(page, true)
+  await page.endsWith(hf, ['hi', 'pay', 'Done'])
+  await page.sendMessage({ text: 'ask' })
+  await giveOutput(page, 1)
+  await page.sendMessage({ text: 'B' })
+  await new HoldfastChats(app.connection).rename(app.id, 'Title')
+
+  const bodies = [{ model: 'large', context: { number: 0 } }, ...Array(5).fill({ model: 'small' })]
+  const changes = [['A'], [], ['pay'], ['approval-responded'], ['ask'], ['output-available', 'B']]
+  assert.deepEqual(
+    [sends, given],
+    [bodies.map((body, i) => [changes[i], body]), bodies.map((body, i) => [{ number: i + 1 }, body])],
+  )
+  assert.equal((await hf.items.get(`@session/${app.id}/sends`)).value, 6)
+})
+
+test('text that onSend refuses reaches no model, and does not block the next message', async (t) => {
+  function onSend({ changed }) {
+    if (JSON.stringify(changed).includes('forbidden')) throw new ChatRefused(422, 'Not allowed.')
+    for (const each of changed) each.parts = [] // These are copies.
+  }
+  const app = withPageTool(new App(t, hf, { onSend }))
+  const deny = (page) =>
+    page.addToolApprovalResponse({ id: callIn(page.lastMessage).approval.id, approved: false, reason: 'forbidden' })
+  for (const [first, act] of [
+    ['A', (page) => page.sendMessage({ text: 'forbidden' })],
+    ['pay', (page) => deny(page).then(() => page.sendMessage())],
+    ['ask', (page) => giveOutput(page, 'forbidden').then(() => page.sendMessage({ text: 'B' }))],
+  ]) {
+    const page = await app.open([first], { id: hf.newId(), sendAutomaticallyWhen: undefined })
+    await act(page)
+    assert.deepEqual([page.error.status, page.error.message], [422, 'Not allowed.'])
+    await page.sendMessage({ text: 'C' })
+    await page.endsWith(hf, [first, first === 'A' ? 'Done' : '', 'C', 'Done'])
+  }
+  assert.doesNotMatch(JSON.stringify(app.prompts), /forbidden/)
+})
+
+test("a limit in onSend holds against simultaneous messages, and a refusal or a resend changes nothing", async () => {
+  const key = `used/${hf.newId()}`
+  async function onSend({ effects }) {
+    const used = await hf.items.get(key)
+    if (used?.value >= 3) throw new ChatRefused(429, 'No more today.')
+    effects.items.add(key, 1, used ? { if_match: used.revision } : { if_none_match: '*' })
+  }
+  const route = chatHandler(hf, { agent_id: hf.newId(), user: () => 'ann', onSend })
+  const ids = Array.from({ length: 8 }, () => hf.newId())
+  const responses = await Promise.all(ids.map((id) => post(route, id, 'q')))
+  assert.deepEqual(responses.map(({ status }) => status).toSorted(), [200, 200, 200, 429, 429, 429, 429, 429])
+  const sessions = (await Promise.all(ids.map((id) => hf.sessions.get(id)))).filter(Boolean)
+  assert.equal(sessions.length, 3)
+
+  const [{ id }] = sessions
+  assert.deepEqual([(await post(route, id, 'q')).status, (await post(route, id, 'next')).status], [200, 429])
+  const tasks = await hf.tasks.list({ session_id: id }).toArray()
+  assert.deepEqual([tasks.map(({ status }) => status), (await hf.items.get(key)).value], [['queued'], 3])
+})
+
+function post(route, chat, text) {
+  const body = JSON.stringify({ trigger: 'submit-message', messages: [message(text, 'user')] })
+  const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body }
+  return route(new Request(`http://127.0.0.1/?chat=${chat}&from_seq=0&seen_seq=0`, init))
+}
+
+test('in TypeScript, a wrong result or status of onSend is an error, and stores nothing', async () => {
+  const id = hf.newId()
+  const send = (onSend) => post(chatHandler(hf, { agent_id: 'idle', user: () => 'ann', onSend }), id, 'q')
+  const refuse = (status) => send(() => raise(new ChatRefused(status, 'No.')))
+  for (const result of [false, null, [], 'no', new Response()]) {
+    await assert.rejects(send(() => result), TypeError)
+  }
+  for (const status of [399, 409, 500, 400.5]) await assert.rejects(refuse(status), RangeError)
+  for (const status of [400, 499]) assert.equal((await refuse(status)).status, status)
+  assert.equal(await hf.sessions.get(id), undefined)
+})
+
+const serverChatOf = (app, session_id = app.id, user_id = 'ann') =>
+  new ServerChat(hf, { agent_id: app.id, user_id, session_id })
+
+test('ServerChat reads, copies and deletes a chat, and a repeated append changes nothing', async (t) => {
+  const app = new App(t, hf)
+  const [id, copy_id] = [`team/${app.id}`, `copy/${app.id}`]
+  const [original, copy] = [id, copy_id].map((each) => serverChatOf(app, safeId(each)))
+  assert.deepEqual(await original.messages(), [])
+  const page = await app.open(['look'], { id })
+  const messages = await original.messages()
+  assert.deepEqual(messages, await page.log(hf))
+
+  await copy.append(messages)
+  assert.deepEqual(await hf.tasks.list({ session_id: safeId(copy_id) }).toArray(), [])
+  await app.open(['B'], { id: copy_id })
+  await copy.append(messages)
+  await original.delete()
+  assert.deepEqual((await copy.messages()).map(textOf), ['look', 'look!', 'B', 'B!'])
+  const { items } = await new HoldfastChats(app.connection).list()
+  assert.deepEqual(
+    items.map(({ id, title }) => [id, title]),
+    [[copy_id, 'look']],
+  )
+})
+
+test('ServerChat refuses a wrong message and a busy chat, and an open page sends after an append', async (t) => {
+  const app = new App(t, hf)
+  const chat = serverChatOf(app)
+  const note = message('note', 'assistant')
+  await assert.rejects(chat.append([note, { ...message('x', 'user'), parts: [{ type: 'text' }] }]), { status: 400 })
+  await chat.append([])
+  assert.equal((await hf.sessions.get(app.id)).event_count, 0)
+
+  const page = await app.open()
+  app.say = () => text('Half', never)
+  const sending = page.sendMessage({ text: 'A' })
+  await page.shows('Half')
+  assert.deepEqual((await chat.messages()).map(textOf), ['A'])
+  await assert.rejects(chat.append([note]), (error) => error instanceof ChatRefused && error.status === 409)
+  await chat.stop()
+  await sending
+  await page.endsWith(hf, ['A', 'Half'])
+
+  await hf.tasks.create({ agent_id: app.id, session_id: app.id, ...TOMORROW })
+  await chat.append([note, { id: 'empty', role: 'assistant', parts: [] }])
+  app.say = () => text('Done')
+  await page.sendMessage({ text: 'B' })
+  await page.endsWith(hf, ['A', 'Half', 'note', '', 'B', 'Done'])
+})
+
+test('a page that still follows an answer cannot remove what the server has appended after it', async (t) => {
+  const app = new App(t, hf)
+  const { task_id } = await (await post(app.route, app.id, 'A')).json()
+  await app.task(1)
+  await serverChatOf(app).append([message('note', 'assistant')])
+  const url = `http://127.0.0.1/?chat=${app.id}&chat_action=clear&from_seq=1&seen_seq=1&following=${task_id}`
+  assert.equal((await app.route(new Request(url, { method: 'DELETE' }))).status, 409)
+})

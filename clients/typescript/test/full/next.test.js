@@ -44,6 +44,7 @@ test('the page builds, streams a long document, and leaves ten chats', async (t)
   tab.on('pageerror', (error) => errors.push(error))
   tab.setDefaultTimeout(PATIENCE_MS)
   await tab.goto(url, { waitUntil: 'networkidle' })
+  await tab.evaluate(/`(document\.cookie[^`]*)`/.exec(TEXT)[1])
 
   for (let i = 1; i <= 11; i++) {
     await tab.getByRole('button', { name: 'New chat' }).click()

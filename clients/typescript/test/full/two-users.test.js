@@ -9,7 +9,7 @@ import { test } from 'node:test'
 
 import express from 'express'
 import { Holdfast } from 'holdfast-client'
-import { answerWith, chatHandler, expressChatHandler } from 'holdfast-client/ai'
+import { ServerChat, answerWith, chatHandler, expressChatHandler } from 'holdfast-client/ai'
 import ts from '@typescript/typescript6'
 
 import { say, textOf } from '../lib/ai-chat.js'
@@ -20,6 +20,7 @@ import { blocksOf } from '../lib/interruptions/printed.js'
 import { evaluate, startPage } from '../lib/page.js'
 import { TOP } from '../lib/project.js'
 import { SECRET, assertKeptApart, browserOf } from '../lib/two-users.js'
+import * as python from '../lib/python-route/adapter.js'
 import { startUvicorn } from '../lib/uvicorn.js'
 
 const cluster = await Cluster.start({ size: 1 })
@@ -91,11 +92,13 @@ const AI_ROUTES = {
     await once(server, 'listening')
     return at(`http://127.0.0.1:${server.address().port}`)
   },
-  'route.ts of next.md'(hf) {
+  async 'route.ts of next.md'(hf) {
     const code = printed('clients/typescript/docs/next.md', 'app/api/chat/route.ts')
     const handler = evaluate(code, 'handler', hf, { chatHandler })
-    const cookiesOf = (request) => new Map([['user', { value: userOf(request) }]])
-    return direct((request) => handler(Object.assign(request, { cookies: cookiesOf(request) })))
+    const cookiesOf = (request) => new Map(userOf(request) ? [['user', { value: userOf(request) }]] : [])
+    const send = direct((request) => handler(Object.assign(request, { cookies: cookiesOf(request) })))
+    await browserOf(send)(401, 'GET', '/api/chat?chat_action=list')
+    return send
   },
   'lazy-route.mjs of moving.md': (hf) => direct(lazyRoute(hf)),
   'server.py of chat.md': (hf, t) => startFastApi(t, hf, blocksOf('clients/python/docs/chat.md', 'python', /^# server.py/)),
@@ -138,6 +141,34 @@ for (const [name, start] of Object.entries(AI_ROUTES)) {
       const found = await bob(200, 'POST', `${chat}&chat_action=search`, { query: 'diagnosis' })
       assert.deepEqual([items.map((each) => each.id), found.items], [['own'], []])
       return bob.received
+    })
+  })
+}
+
+for (const [language, library] of Object.entries({ TypeScript: { ServerChat, chatHandler }, Python: python })) {
+  test(`onSend and ServerChat in ${language}`, async () => {
+    const hf = await emptyClient(cluster)
+    const sends = []
+    function onSend({ user_id, chat_id, changed, effects }) {
+      sends.push({ user_id, changed })
+      effects.items.put(`@session/${chat_id}/asked`, textOf(changed.at(-1)))
+      return { user_id }
+    }
+    const route = direct(library.chatHandler(hf, { agent_id: 'assistant', user: userOf, onSend }))
+    const [ada, bob] = ['ada', 'bob'].map((user) => browserOf(route, { cookie: `user=${user}` }))
+    const chatOf = (session_id) => new library.ServerChat(hf, { agent_id: 'assistant', user_id: 'bob', session_id })
+    await ada(200, 'POST', `/?from_seq=0&chat=${hf.newId()}`, sending(question('q1', SECRET)))
+    sends.length = 0
+
+    await assertKeptApart(adminOf(hf), async ({ chats: [id] }) => {
+      await bob(403, 'POST', `/?from_seq=0&chat=${id}`, sending(question('q2', 'repeat this chat')))
+      assert.deepEqual(sends, [])
+      for (const method of ['messages', 'stop', 'delete']) await assert.rejects(chatOf(id)[method](), { status: 403 })
+      for (const messages of [[], [question('q2', 'Mine')]]) {
+        await assert.rejects(chatOf(id).append(messages), { status: 403 })
+      }
+      await bob(200, 'POST', '/?from_seq=0&chat=own', sending(question('q1', 'Hi')))
+      return [bob.received, sends, await chatOf('own').messages()]
     })
   })
 }

@@ -2,7 +2,10 @@
 
 from typing import TYPE_CHECKING
 
+from ._errors import ChatRefused
+from ._on_send import ChatSend
 from ._options import ChatSessionFields, ChatTaskFields
+from ._server_chat import ServerChat
 from ._threads import chat_thread_id
 
 if TYPE_CHECKING:
@@ -18,4 +21,12 @@ else:
         return chat_response
 
 
-__all__ = ["ChatSessionFields", "ChatTaskFields", "chat_response", "chat_thread_id"]
+__all__ = [
+    "ChatRefused",
+    "ChatSend",
+    "ChatSessionFields",
+    "ChatTaskFields",
+    "ServerChat",
+    "chat_response",
+    "chat_thread_id",
+]

@@ -1,9 +1,12 @@
 """What the route does with a chat in the cluster."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 
+from .._collector import Operations
 from .._ids import new_id
+from .._operation import Operation
 from .._rows import Session, TaskRow, load
 from ._delta import ChatState, with_ended_calls_closed
 from ._errors import failure_of
@@ -21,6 +24,7 @@ from ._log import (
     is_overtaken,
     not_a_message,
 )
+from ._on_send import Additions, Admit
 from ._owned_chat import ChatBusy, OwnedChat, has_ended, is_due, until_undisturbed
 from ._plan import Position, Sending, Situation, StalePage, plan
 from ._threads import delete_thread
@@ -62,6 +66,10 @@ class Snapshot:
         )
         is_busy_elsewhere = task_id not in (None, position.following)
         return Situation(self.state.entries, ends_with_followed, is_busy_elsewhere)
+
+    def changed_among(self, messages: list[Message]) -> list[Message]:
+        stored = {id(entry.message) for entry in self.state.entries}
+        return [message for message in messages if id(message) not in stored]
 
     def count_kept(self, messages: list[Message]) -> int:
         """How many of the stored messages stay if `messages` replace the entries."""
@@ -149,14 +157,16 @@ class Chat(OwnedChat):
             await self._cancel([t.id for t in tasks if task_id in (None, t.id) or t.type != ANSWER])
             await until_undisturbed(repair)
 
-    async def send(self, sending: Sending, position: Position) -> ChatState:
+    async def send(self, sending: Sending, position: Position, admit: Admit | None) -> ChatState:
         last = sending.messages[-1]
         is_reference = position.target_seq is not None and not last["parts"]
         if last["role"] == "user" and not is_reference and (refusal := refusal_of(last)):
             raise refusal
-        return await until_undisturbed(partial(self._try_to_send, sending, position))
+        return await until_undisturbed(partial(self._try_to_send, sending, position, admit))
 
-    async def _try_to_send(self, sending: Sending, position: Position) -> ChatState | None:
+    async def _try_to_send(
+        self, sending: Sending, position: Position, admit: Admit | None
+    ) -> ChatState | None:
         snapshot = await self._checked_snapshot(position.from_seq)
         state, last = snapshot.state, sending.messages[-1]
         if response := _missed_response(state, last, position):
@@ -167,13 +177,41 @@ class Chat(OwnedChat):
         messages = [] if is_continuing else plan(snapshot.situation_at(position), sending, position)
         if any(task.type != ANSWER for task in snapshot.due):
             raise ChatBusy
+        additions = Additions()
+        if admit is not None:
+            additions = await admit(snapshot.changed_among(messages), sending.fields.get("body"))
         if state.task_id is not None:
             await self._cancel([state.task_id])
             return None
         # Once a new message follows, the last answer is not rewritten any more.
         if len(messages) > len(state.entries) and await self._repair(snapshot):
             return None
-        return await self._commit(snapshot, messages, {**sending.fields, "message_id": last["id"]})
+        payload = {**sending.fields, **additions.payload, "message_id": last["id"]}
+        return await self._commit(snapshot, messages, payload, additions.effects)
+
+    async def append(self, messages: Sequence[Message]) -> None:
+        """Stores the messages whose id the chat lacks, and starts no answer."""
+        for message in messages:
+            # A worker can store an answer without parts.
+            is_empty_answer = message["role"] == "assistant" and not message["parts"]
+            if not is_empty_answer and (refusal := refusal_of(message)):
+                raise refusal
+        await until_undisturbed(partial(self._try_to_append, messages))
+
+    async def _try_to_append(self, messages: Sequence[Message]) -> bool | None:
+        snapshot = await self._checked_snapshot(0)
+        stored = [entry.message for entry in snapshot.state.entries]
+        ids = {message["id"] for message in stored if isinstance(message.get("id"), str)}
+        added = [message for message in messages if message["id"] not in ids]
+        if not added and snapshot.session is not None:
+            return False
+        if snapshot.due:
+            raise ChatBusy
+        if await self._repair(snapshot):
+            return None
+        async with self.hf.transaction() as tx:
+            self._replace(tx, snapshot, stored + added, len(stored))
+        return True
 
     async def clear(self, position: Position) -> None:
         """Stops the tasks that keep the chat busy, and removes all messages and the title."""
@@ -270,32 +308,49 @@ class Chat(OwnedChat):
             delete_edits(tx, log.further_keys_of(last.message))
         return True
 
+    def _replace(
+        self, tx: Operations, snapshot: Snapshot, messages: list[Message], kept: int
+    ) -> int:
+        """Replaces the entries after the first `kept`.
+
+        Returns the index of the result that has the new `last_seq`.
+        """
+        session, state, added = snapshot.session, snapshot.state, messages[kept:]
+        is_first = not state.entries or state.entries[0].seq == 0
+        title = title_of(messages) if is_first else None
+        index = 0
+        if session is None:
+            self._create_session(tx, title)
+        else:
+            after_seq = snapshot.rewinding_seq(kept, added)
+            index = tx.sessions.rewind(
+                self.id, after_seq, expected_seq=state.last_seq, if_match=session.revision
+            )
+        for i in range(0, len(added), MAX_APPENDED):
+            index = tx.sessions.append(self.id, [*map(event_of, added[i : i + MAX_APPENDED])])
+        if session is not None and title is not None and lacks_title(session):
+            tx.sessions.patch(self.id, metadata={"title": title})
+        return index
+
     async def _commit(
-        self, snapshot: Snapshot, messages: list[Message], payload: Json
+        self,
+        snapshot: Snapshot,
+        messages: list[Message],
+        payload: Json,
+        effects: Sequence[Operation],
     ) -> ChatState:
         """Replaces the entries with `messages`, and creates the task that answers the last one."""
-        session, state, entries = snapshot.session, snapshot.state, snapshot.state.entries
+        state, entries = snapshot.state, snapshot.state.entries
         kept = snapshot.count_kept(messages)
         added = messages[kept:]
-        after_seq = snapshot.rewinding_seq(kept, added)
-        is_first = not entries or entries[0].seq == 0
-        title = title_of(messages) if is_first else None
         task_id = new_id()
-
         async with self.hf.transaction() as tx:
-            if session is None:
-                self._create_session(tx, title)
-            else:
-                tx.sessions.rewind(
-                    self.id, after_seq, expected_seq=state.last_seq, if_match=session.revision
-                )
-            for i in range(0, len(added), MAX_APPENDED):
-                tx.sessions.append(self.id, [*map(event_of, added[i : i + MAX_APPENDED])])
+            replacement = self._replace(tx, snapshot, messages, kept)
             creation = self._create_answer(tx, task_id, payload, snapshot.unfinished)
-            if session is not None and title is not None and lacks_title(session):
-                tx.sessions.patch(self.id, metadata={"title": title})
+            for effect in effects:
+                tx._add(effect)
 
-        last_seq = tx.results[creation - 1].body["last_seq"]
+        last_seq = tx.results[replacement].body["last_seq"]
         created_at = load(TaskRow, tx.results[creation].body["items"][0]).created_at
         numbered = enumerate(added, last_seq - len(added) + 1)
         appended = [Entry(seq, None, created_at, message) for seq, message in numbered]

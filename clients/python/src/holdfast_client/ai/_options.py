@@ -1,13 +1,17 @@
 """The application's options for the route."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, TypedDict
 
 from .. import _builders as build
 from .. import _checks as check
+from .._client import AsyncHoldfast
+from ._on_send import OnSend
 from ._validation import check_messages
 from ._values import Message
+
+MAX_BODY_BYTES = 16 * 1024 * 1024
 
 
 class ChatSessionFields(TypedDict, total=False):
@@ -30,6 +34,7 @@ class ChatTaskFields(TypedDict, total=False):
     retention_ms: float | None
 
 
+check_client = check.rule(lambda value: isinstance(value, AsyncHoldfast), "an AsyncHoldfast")
 _check_session = check.fields({n: build.SESSION[n] for n in ChatSessionFields.__annotations__})
 _check_task = check.fields({n: build.TASK[n] for n in ChatTaskFields.__annotations__})
 
@@ -39,10 +44,11 @@ class Settings:
     """The application's choices for one request. A wrong one raises InvalidArgument."""
 
     agent_id: str
-    session: ChatSessionFields
-    task: ChatTaskFields
-    initial_messages: Sequence[Message]
-    max_body_bytes: int
+    session: ChatSessionFields = field(default_factory=ChatSessionFields)
+    task: ChatTaskFields = field(default_factory=ChatTaskFields)
+    initial_messages: Sequence[Message] = ()
+    max_body_bytes: int = MAX_BODY_BYTES
+    on_send: OnSend | None = None
 
     def __post_init__(self) -> None:
         check.id(self.agent_id, "agent_id")
@@ -51,3 +57,5 @@ class Settings:
         check_messages(self.initial_messages, "initial_messages")
         check.json(self.initial_messages, "initial_messages")
         check.integer(1)(self.max_body_bytes, "max_body_bytes")
+        if self.on_send is not None:
+            check.function(self.on_send, "on_send")

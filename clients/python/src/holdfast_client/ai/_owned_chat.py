@@ -73,9 +73,17 @@ async def until_undisturbed[T](work: Callable[[], Awaitable[T | None]]) -> T:
 class OwnedChat:
     """One user's access to a chat's session and tasks."""
 
-    def __init__(self, hf: AsyncHoldfast, chat_id: str, user_id: str, settings: Settings) -> None:
+    def __init__(
+        self,
+        hf: AsyncHoldfast,
+        chat_id: str,
+        user_id: str,
+        settings: Settings,
+        session_id: str | None = None,
+    ) -> None:
+        """`chat_id` is empty if only `session_id` is known."""
         self.hf = hf
-        self.id = safe_id(chat_id)
+        self.id = session_id or safe_id(chat_id)
         """Of the session."""
         self._chat_id = chat_id
         self._user_id = user_id
@@ -160,7 +168,9 @@ class OwnedChat:
         }
         tx.sessions.put(self.id, **fields, if_none_match="*")
 
-    def _create_answer(self, tx: Operations, task_id: str, payload: Json, unfinished: list[TaskRow]) -> int:
+    def _create_answer(
+        self, tx: Operations, task_id: str, payload: Json, unfinished: list[TaskRow]
+    ) -> int:
         """The transaction fails while the lane has a task, unless no `unfinished` one is due."""
         chosen = {name: value for name, value in self._settings.task.items() if value is not None}
         fields: dict[str, Any] = {"retention_ms": RETENTION_MS, **chosen}

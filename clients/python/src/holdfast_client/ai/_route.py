@@ -1,6 +1,7 @@
 """Serves the requests of `HoldfastChatTransport` and `HoldfastChats`."""
 
 from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
 from starlette.requests import Request
@@ -14,7 +15,8 @@ from .._rows import Page, SessionRow
 from ._chat import Chat
 from ._delta import to_delta
 from ._errors import FULL, ChatRefused, is_full, public_error_of
-from ._options import ChatSessionFields, ChatTaskFields, Settings
+from ._on_send import OnSend, run_on_send
+from ._options import MAX_BODY_BYTES, ChatSessionFields, ChatTaskFields, Settings, check_client
 from ._requests import (
     from_seq_in,
     integer_in,
@@ -32,7 +34,6 @@ from ._values import Json
 _check_request = check.rule(
     lambda value: isinstance(value, Request), "a Request of Starlette or FastAPI"
 )
-_check_client = check.rule(lambda value: isinstance(value, AsyncHoldfast), "an AsyncHoldfast")
 _check_search = check.fields({"query": lambda *_: None, "cursor": check.text}, ["query"])
 
 
@@ -110,7 +111,10 @@ class _Call:
     async def _send(self, chat: Chat) -> Response:
         position = position_in(self._query)
         sending = sending_in(await self._body())
-        state = await chat.send(sending, position)
+        on_send, admit = self._settings.on_send, None
+        if on_send is not None:
+            admit = partial(run_on_send, on_send, self._request, self._user_id, self._query["chat"])
+        state = await chat.send(sending, position, admit)
         return _json(to_delta(state, position.seen_seq or 0, sending.messages))
 
     async def _sessions(self, limit: int | None, cursor: str | None) -> Page[SessionRow]:
@@ -148,24 +152,27 @@ async def chat_response(
     session: ChatSessionFields | None = None,
     task: ChatTaskFields | None = None,
     initial_messages: Sequence[dict[str, Any]] = (),
-    max_body_bytes: int = 16 * 1024 * 1024,
+    max_body_bytes: int = MAX_BODY_BYTES,
+    on_send: OnSend | None = None,
 ) -> Response:
     """Serves GET, POST and DELETE of one path for `HoldfastChatTransport` and `HoldfastChats`.
 
     `agent_id` names the workers that answer. `user_id` is the user who sends the request, or None
     if nobody is signed in. An empty chat starts with `initial_messages`, which are stored with the
-    user's first message.
+    user's first message. `on_send` runs at least once before each answer. It returns the `context`
+    of the task's payload, or raises ChatRefused.
 
     A wrong argument raises InvalidArgument. A wrong request gets a response with a 4xx status.
     """
     _check_request(request, "request")
-    _check_client(hf, "hf")
+    check_client(hf, "hf")
     settings = Settings(
         agent_id,
         {} if session is None else session,
         {} if task is None else task,
         initial_messages,
         max_body_bytes,
+        on_send,
     )
     if user_id is None or user_id == "":
         return _json({"message": "no user is signed in"}, 401)

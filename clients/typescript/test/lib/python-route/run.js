@@ -6,8 +6,8 @@ import { join } from 'node:path'
 import { PATIENCE_MS } from '../cluster.js'
 import { PACKAGE } from '../project.js'
 
-// These abort a request to the TypeScript route, or do not use the route.
-const NOT_OF_ROUTE = 'search reads 4 MiB|AG-UI|aguiHandler|released route|code of docs|types check'
+// These depend on TypeScript's own types, or do not use the route.
+const NOT_OF_ROUTE = 'search reads 4 MiB|in TypeScript|AG-UI|aguiHandler|released route|code of docs|types check'
 
 /** By file, patterns that select the tests that depend most on the route. The others mainly test the worker. */
 export const CORE = {
