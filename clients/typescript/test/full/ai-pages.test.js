@@ -310,7 +310,8 @@ test('loading the end of a chat reads its log once, unless the message lies befo
   const load = async (from_seq) => {
     requests.length = 0
     const { entries } = await (await handler(new Request(`http://app/?chat=chat&from_seq=${from_seq}`))).json()
-    return [entries.map((entry) => entry.message.id).join(''), requests.filter(({ url }) => /events/.test(url)).length]
+    const reads = requests.filter(({ url, body }) => /\/events/.test(url + body))
+    return [entries.map((entry) => entry.message.id).join(''), reads.length]
   }
   assert.deepEqual(await load(0), ['abc', 1])
   assert.deepEqual(await load(2), ['bc', 1])

@@ -31,7 +31,7 @@ class LongApp extends App {
   }
 
   get writes() {
-    return this.requests.filter(({ url }) => url.endsWith('/transactions'))
+    return this.requests.filter(({ url, headers }) => url.endsWith('/transactions') && 'idempotency-key' in headers)
   }
 
   /** Counts with effects, which commit with the results. */
