@@ -1,13 +1,22 @@
 // How one attempt stores its messages and its state. Of its states, the log keeps only the last.
+import type { Message } from '@ag-ui/core'
+
+import { REMOVED, isLargeOutput, reportRemoved, withoutOldestOutputs } from '../chat/fitting.js'
 import { commitResults } from '../chat/tool-results.js'
 import { finalIfFull, unstorable } from '../chat/unstorable.js'
-import { whyUnstorable } from '../chat/values.js'
+import { MAX_MESSAGE_BYTES, sizeOf, whyUnstorable } from '../chat/values.js'
 import type { RunningTask } from '../run.js'
 import type { Transaction } from '../transaction.js'
 import type { Append, NewEvent } from '../types.js'
 import { append, changes, stateEvent, type Contents } from './log.js'
 
 const endsWithState = (events: NewEvent[]): boolean => events.at(-1)?.type === 'state'
+
+function withoutOutput(event: NewEvent): NewEvent | undefined {
+  const message = event.data as Message
+  if (event.type !== 'message' || message.role !== 'tool' || !isLargeOutput(message.content)) return undefined
+  return { ...event, data: { ...message, content: REMOVED, error: REMOVED } }
+}
 
 /** Stores the thread in the order of the calls. After a failure, it stores nothing more. */
 export class Saver {
@@ -16,6 +25,7 @@ export class Saver {
   #mayReplace = false
   /** The application appends events of its own, so each try to move the state could leave a copy. */
   #isShared = false
+  #hasReported = false
 
   constructor(
     readonly task: RunningTask,
@@ -51,11 +61,21 @@ export class Saver {
   #write(tx: Transaction, events: NewEvent[], ...ending: NewEvent[]): void {
     const id = this.task.session_id as string
     const { last_seq } = this.saved
-    const all = [...events, ...ending]
+    const all = this.#fitted([...events, ...ending])
     const reason = whyUnstorable(all)
     if (reason) throw unstorable(`it ${reason}`)
     if (this.#mayReplace && endsWithState(events))
       tx.sessions.rewind(id, last_seq - 1, { expected_seq: last_seq, else: 'skip' })
     append(tx, id, all)
+  }
+
+  /** Each result is a write of its own, unless a snapshot brings many at once, or gives them new ids. */
+  #fitted(events: NewEvent[]): NewEvent[] {
+    const size_bytes = sizeOf(events)
+    if (size_bytes <= MAX_MESSAGE_BYTES) return events
+    const { values, removed } = withoutOldestOutputs(events, size_bytes, withoutOutput)
+    if (!this.#hasReported) reportRemoved(this.task, removed)
+    this.#hasReported = true
+    return values
   }
 }

@@ -61,6 +61,8 @@ export const withAllCallsClosed = (message: UIMessage): UIMessage =>
     call.state === 'input-streaming' || (call.providerExecuted && !call.approval) ? call : closedCall(call),
   )
 
+const isText = (part: Part) => part.type === 'text' || part.type === 'reasoning'
+
 /** What is kept of a stopped or failed answer. The user can still respond to its approval requests. */
 export function interrupted(message: UIMessage): UIMessage {
   const isUnusable = (part: Part): boolean =>
@@ -69,7 +71,7 @@ export function interrupted(message: UIMessage): UIMessage {
       : 'text' in part && !part.text && part.state === 'streaming'
   const parts = message.parts
     .filter((part) => !isUnusable(part))
-    .map((part) => (part.type === 'text' || part.type === 'reasoning' ? { ...part, state: 'done' as const } : part))
+    .map((part) => (isText(part) && part.state !== 'done' ? { ...part, state: 'done' as const } : part))
   while (parts.at(-1)?.type === 'step-start') parts.pop()
   return mapCalls({ ...message, parts }, (call) => (call.state === 'approval-requested' ? call : closedCall(call)))
 }

@@ -2,14 +2,17 @@
 // space, so each later version is an item that holds an edit of the version before it.
 import type { UIMessage } from 'ai'
 
+import { isSame } from '../chat/values.js'
 import type { Client } from '../client.js'
 import type { Transaction } from '../transaction.js'
 import type { Part } from './calls.js'
+import { jsonOf } from './fitting.js'
 
 // Longer than a failed task is kept by default. The items are deleted earlier if the message is stored whole.
 const TTL_MS = 30 * 24 * 3600_000
 // A transaction has 256 operations, and the application's effects need some. The other items expire.
 const MOST_DELETED = 100
+const DELETION_BYTES = 512
 
 /** Parts that the previous version has. */
 type Kept = [from: number, count: number]
@@ -18,12 +21,6 @@ export interface Edit {
   parts: (Part | Kept)[]
   /** Only if it has changed. */
   metadata?: unknown
-}
-
-/** A message as JSON. The SDK changes parts in place, so an object would not tell what was stored. */
-export interface Version {
-  parts: string[]
-  metadata: string | undefined
 }
 
 /** The items of one partial message. */
@@ -38,22 +35,20 @@ const prefixOf = (session_id: string): string => `ai-answers/${session_id}/`
 export const keyOf = (session_id: string, event_id: string, index: number): string =>
   `${prefixOf(session_id)}${event_id}/${String(index).padStart(6, '0')}`
 
-export const versionOf = ({ parts, metadata }: UIMessage): Version => ({
-  parts: parts.map((part) => JSON.stringify(part)),
-  metadata: JSON.stringify(metadata),
-})
-
 /** Parallel calls finish in any order, so a new part can come before those that are stored. */
-export function editBetween(old: Version, next: Version): Edit {
-  const places = new Map(old.parts.map((json, index) => [json, index]))
+export function editBetween(old: UIMessage, next: UIMessage): Edit {
+  const stored = old.parts.map(jsonOf)
   const parts: Edit['parts'] = []
-  for (const [index, json] of next.parts.entries()) {
-    const last = parts.at(-1)
-    const from = old.parts[index] === json ? index : places.get(json)
-    if (Array.isArray(last) && old.parts[last[0] + last[1]] === json) last[1]++
-    else parts.push(from === undefined ? (JSON.parse(json) as Part) : [from, 1])
+  for (const [index, part] of next.parts.entries()) {
+    const [json, last] = [jsonOf(part), parts.at(-1)]
+    if (Array.isArray(last) && stored[last[0] + last[1]] === json) {
+      last[1]++
+      continue
+    }
+    const from = stored[index] === json ? index : stored.indexOf(json)
+    parts.push(from < 0 ? part : [from, 1])
   }
-  return next.metadata === old.metadata ? { parts } : { parts, metadata: JSON.parse(next.metadata ?? 'null') }
+  return isSame(next.metadata, old.metadata) ? { parts } : { parts, metadata: next.metadata ?? null }
 }
 
 export function withEdit<Message extends UIMessage>(message: Message, edit: Edit): Message {
@@ -88,6 +83,9 @@ export async function readFurtherParts(hf: Client, session_id: string): Promise<
 export function deleteEdits(tx: Transaction, keys: string[]): void {
   for (const key of keys.slice(0, MOST_DELETED)) tx.items.delete(key, { else: 'skip' })
 }
+
+/** An upper bound of what `deleteEdits` adds to a transaction. */
+export const sizeOfDeletion = (keys: string[]): number => Math.min(keys.length, MOST_DELETED) * DELETION_BYTES
 
 /** For a chat that was cleared or deleted. Returns the number of items. */
 export const deleteFurtherParts = (hf: Client, session_id: string): Promise<number> =>

@@ -7,6 +7,7 @@ import { sizeOf } from './values.js'
 
 const DRAFT_BYTES = 256 * 1024
 const MOST_DRAFTS = 4
+const HEAD_BYTES = 80 // An upper bound.
 // Pieces of a long edit. They are short, so that they fill a draft well, and never split a surrogate pair.
 const PIECES = /.{1,4096}/gsu
 const SENDING_CHECK_MS = 10
@@ -45,14 +46,16 @@ function commonEnds(old: string, json: string): [start: number, end: number] {
 class Editor {
   readonly #slots = new Map<string, { slot: number; json: string }>()
 
-  editFor(chunk: unknown): Edit {
+  /** The parts for this chunk. Once they are sent, `accept` makes the chunk the base of its slot's next edit. */
+  partsFor(chunk: unknown): { parts: (string | Edit)[]; accept: () => void } {
     const { type, id, toolCallId, messageId, name } = chunk as Record<string, unknown>
     const key = JSON.stringify([type, id, toolCallId, messageId, name])
     const { slot, json: old } = this.#slots.get(key) ?? { slot: this.#slots.size, json: '' }
     const json = JSON.stringify(chunk)
     const [start, end] = commonEnds(old, json)
-    this.#slots.set(key, { slot, json })
-    return [slot, start, end, json.slice(start, json.length - end)]
+    const pieces: string[] = json.slice(start, json.length - end).match(PIECES) ?? []
+    const edit: Edit = [slot, start, end, pieces.pop() ?? '']
+    return { parts: [...pieces, edit], accept: () => void this.#slots.set(key, { slot, json }) }
   }
 }
 
@@ -64,13 +67,16 @@ export class LongDraft<Chunk> {
   readonly parts: Chunk[] = []
   readonly #task: RunningTask
   #state: 'first' | 'further' | 'full' = 'first'
-  #editor: Editor | undefined
+  readonly #isDispensable: (chunk: Chunk) => boolean
+  readonly #editor = new Editor()
   readonly #drafts: Draft[]
   #free_bytes = DRAFT_BYTES
   #sent_parts = 0
 
-  constructor(task: RunningTask) {
+  /** The last draft is kept free of the chunks that are dispensable, so that the others go on streaming. */
+  constructor(task: RunningTask, isDispensable: (chunk: Chunk) => boolean = () => false) {
     this.#task = task
+    this.#isDispensable = isDispensable
     const first = task.draft()
     this.#drafts = [first]
     this.id = first.id
@@ -79,16 +85,23 @@ export class LongDraft<Chunk> {
   add(chunk: Chunk): void {
     this.parts.push(chunk)
     if (this.#state === 'full' || (this.#state === 'first' && this.#put(chunk))) return
-    const [slot, start, end, text] = (this.#editor ??= new Editor()).editFor(chunk)
-    if (text.length > (MOST_DRAFTS - 1) * DRAFT_BYTES) return this.#giveUp()
-    const pieces: string[] = text.match(PIECES) ?? []
-    const edit: Edit = [slot, start, end, pieces.pop() ?? '']
-    for (const part of [...pieces, edit]) {
+    const { parts, accept } = this.#editor.partsFor(chunk)
+    const drafts = this.#draftsAfter(parts)
+    if (drafts >= MOST_DRAFTS && this.#isDispensable(chunk)) return
+    if (drafts > MOST_DRAFTS) return this.#giveUp()
+    accept()
+    for (const part of parts) {
       if (this.#state === 'further' && this.#put(part)) continue
-      if (this.#drafts.length === MOST_DRAFTS) return this.#giveUp()
       this.#beginDraft()
       this.#put(part)
     }
+  }
+
+  /** Whether this chunk would leave the last draft empty. */
+  sparesLastDraft(chunk: Chunk): boolean {
+    if (this.#state === 'full') return false
+    if (this.#state === 'first' && sizeOf(chunk) < this.#free_bytes) return true
+    return this.#draftsAfter(this.#editor.partsFor(chunk).parts) < MOST_DRAFTS
   }
 
   /** Gives the last chunks time to reach the followers, because the end of the task also ends its drafts. */
@@ -96,6 +109,19 @@ export class LongDraft<Chunk> {
     const end = now() + LONGEST_SENDING_MS
     while (this.#drafts.some(isSending) && now() < end) await sleep(SENDING_CHECK_MS)
     await sleep(DELIVERY_MS)
+  }
+
+  /** The number of drafts once these parts of an edit are sent. It stops counting beyond the limit. */
+  #draftsAfter(parts: unknown[]): number {
+    let drafts = this.#drafts.length
+    let free_bytes = this.#state === 'first' ? 0 : this.#free_bytes
+    for (const part of parts) {
+      const size_bytes = sizeOf(part) + 1
+      if (size_bytes > free_bytes) [drafts, free_bytes] = [drafts + 1, DRAFT_BYTES - HEAD_BYTES]
+      if (drafts > MOST_DRAFTS) break
+      free_bytes -= size_bytes
+    }
+    return drafts
   }
 
   /** Returns false if the part does not fit. A node counts its JSON and one more byte. */
@@ -114,7 +140,7 @@ export class LongDraft<Chunk> {
     this.#state = 'further'
     this.#drafts.push(draft)
     draft.add(head)
-    this.#free_bytes = DRAFT_BYTES - sizeOf(head) - 1
+    this.#free_bytes = DRAFT_BYTES - HEAD_BYTES
   }
 
   #giveUp(): void {

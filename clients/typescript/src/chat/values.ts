@@ -10,11 +10,14 @@ const MAX_MESSAGE_DEPTH = 64 - 6
 
 export const sizeOf = (value: unknown): number => utf8(JSON.stringify(value)).length
 
+export const whyTooDeep = (value: unknown): string | undefined =>
+  isDeeper(value, MAX_MESSAGE_DEPTH) ? `has more than ${MAX_MESSAGE_DEPTH} levels of nesting` : undefined
+
+export const whyTooLarge = (size_bytes: number): string | undefined =>
+  size_bytes > MAX_MESSAGE_BYTES ? 'exceeds the limit of 4 MiB' : undefined
+
 /** Why an event cannot hold this JSON value, or undefined if it can. */
-export function whyUnstorable(value: unknown): string | undefined {
-  if (isDeeper(value, MAX_MESSAGE_DEPTH)) return `has more than ${MAX_MESSAGE_DEPTH} levels of nesting`
-  return sizeOf(value) > MAX_MESSAGE_BYTES ? 'exceeds the limit of 4 MiB' : undefined
-}
+export const whyUnstorable = (value: unknown): string | undefined => whyTooDeep(value) ?? whyTooLarge(sizeOf(value))
 
 /** Parts of ECMAScript 2026. A page's browser may lack them, and never parses exactly. */
 const RAW = JSON as unknown as {

@@ -1,9 +1,24 @@
 // The history that a task's handler sees: the stored items, with the changes that wait in the task's effects.
 import type { AgentInputItem } from '@openai/agents-core'
 
+import { REMOVED, isLargeOutput, reportRemoved, withoutOldestOutputs } from '../chat/fitting.js'
+import { MAX_MESSAGE_BYTES, sizeOf } from '../chat/values.js'
 import type { RunningTask } from '../run.js'
 import type { History, Log } from './log.js'
 import type { Replacement } from './replacement.js'
+
+/** The rest of a transaction's 256 operations is left to the application. */
+const MOST_ADDITIONS = 200
+/** Upper bounds of what an event adds to its item, and an append to its events. */
+const EVENT_BYTES = 32
+const APPEND_BYTES = 512
+/** For the deletion of the rounds, and the end of the task. */
+const RESERVED_BYTES = 32 * 1024
+
+function withoutOutput(item: AgentInputItem): AgentInputItem | undefined {
+  if (item.type !== 'function_call_result' || !isLargeOutput(item.output)) return undefined
+  return { ...item, output: { type: 'text', text: REMOVED } }
+}
 
 /** As the items will be when they are read from the log. */
 const copyOf = (items: AgentInputItem[]): AgentInputItem[] => JSON.parse(JSON.stringify(items)) as AgentInputItem[]
@@ -63,6 +78,23 @@ export class Deferred implements History {
       remove()
       this.#add(replacement.items)
       this.#operations.set(replacement.operation_id, replacement.digest)
+    })
+  }
+
+  /** If the additions exceed one transaction, merges them, and then removes their oldest large outputs as needed. */
+  fit(): Promise<void> {
+    return this.#inTurn(() => {
+      const { added } = this
+      // A handler usually returns the run's answer, so the transaction has it twice.
+      const size_bytes = sizeOf(added) + sizeOf(added.slice(-1)) + added.length * EVENT_BYTES
+      const room_bytes = MAX_MESSAGE_BYTES - RESERVED_BYTES
+      const { length } = this.#additions
+      if (length <= MOST_ADDITIONS && size_bytes + length * APPEND_BYTES <= room_bytes) return
+      const { values, removed } =
+        size_bytes > room_bytes ? withoutOldestOutputs(added, size_bytes, withoutOutput) : { values: added, removed: 0 }
+      this.#takeBack(Infinity)
+      this.#add(values)
+      reportRemoved(this.task, removed)
     })
   }
 

@@ -76,6 +76,7 @@ export async function runInRounds<Result>(run: AgentRun<Result>): Promise<Result
     throw agents.size === 1 && rounds.isIntact && !name.startsWith('Tool') ? flagOutage(error) : error
   } finally {
     await storeEnd([...before, ...history.added.slice(addedBefore)])
+    await history.fit()
     rounds.deleteAtEnd()
   }
 }

@@ -327,10 +327,38 @@ test('the runner honors ownerId and runId, and reports middleware once', async (
 
 test('a tool result that cannot be stored ends the run, although the agent continues', async (t) => {
   const app = await App.start(t, cluster)
-  app.script = (_, run) => (run === 1 ? [call('read'), result('read', 'x'.repeat(4_300_000)), never] : say('Hi'))
+  const events = [say('x'.repeat(4_300_000)), call('read'), result('read', 'small'), never]
+  app.script = (_, run) => (run === 1 ? events : say('Hi'))
   const page = app.page()
   assert.match((await page.ask('A')).message, /could not store the answer/)
   assert.equal((await page.ask('B')).type, 'RUN_FINISHED')
+})
+
+test('a snapshot with results above 4 MiB keeps its report and its newest results', async (t) => {
+  const app = await App.start(t, cluster)
+  const round = (id) => [
+    { id, role: 'assistant', toolCalls: [{ id, type: 'function', function: { name: id, arguments: '{}' } }] },
+    { id: `${id}-result`, role: 'tool', toolCallId: id, content: id.repeat(1_400_000) },
+  ]
+  const added = [...['a', 'b', 'c'].flatMap(round), { id: 'report', role: 'assistant', content: 'Report' }]
+  app.script = ({ messages }) => [{ type: 'MESSAGES_SNAPSHOT', messages: [...messages, ...added] }]
+  const page = app.page()
+  assert.equal((await page.ask('A')).type, 'RUN_FINISHED')
+  const beginnings = textsOf(page.messages).map((text) => text.slice(0, 8))
+  assert.deepEqual(beginnings, ['A', 'a()', 'The tool', 'b()', 'bbbbbbbb', 'c()', 'cccccccc', 'Report'])
+})
+
+test('calls and text go on streaming after results have filled three drafts', async (t) => {
+  const app = await App.start(t, cluster)
+  const [end, outputs] = [gate(), ['a', 'b', 'c'].map((letter) => letter.repeat(400_000))]
+  app.script = () => [...outputs.map((output) => [...call(output[0]), result(output[0], output)]), say('Go', () => end)]
+  const page = app.page()
+  const asking = page.ask('A')
+  await page.shows('Go')
+  assert.match(page.messages.at(-2).content, /shown when the run has ended/)
+  end.open()
+  await asking
+  await app.assertTexts(page, ['A', ...outputs.flatMap((output) => [`${output[0]}()`, output]), 'Go'])
 })
 
 test('a thread above 10 MiB loads without its oldest large contents, and the agent gets them all', async (t) => {

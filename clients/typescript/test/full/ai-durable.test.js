@@ -18,11 +18,13 @@ import {
 import { durable, stepOf } from 'holdfast-client/ai'
 import ts from '@typescript/typescript6'
 
+import { Log } from '../../dist/esm/ai/log.js'
 import { App, callIn, decide, never } from '../lib/ai-app.js'
-import { plain } from '../lib/ai-chat.js'
+import { Page, plain } from '../lib/ai-chat.js'
 import { calls, httpError, modelOf, overloaded, text, toolOf } from '../lib/ai-model.js'
 import { Cluster, until } from '../lib/cluster.js'
 import { gate } from '../lib/integrations.js'
+import { importRelease } from '../lib/releases.js'
 import { DAY, finish, finishWithKills, recordsOf, start, suspended } from '../lib/steps.js'
 
 const cluster = await Cluster.start({ size: 1 })
@@ -170,6 +172,10 @@ test('a wait inside a tool fails the task, although the SDK swallows the excepti
   assert.match((await finish(t, hf, handler)).error.message, /wait "go" was used inside step "tool\/1\/look"/)
 })
 
+/** Waits for the event of the chat's partial message. */
+const partialOf = (app) =>
+  until(async () => (await hf.sessions.events(app.id).toArray()).find(({ type }) => type === 'partial_message'))
+
 for (const tool of ['look', 'pay']) {
   async function use(app) {
     const page = await app.open([tool])
@@ -178,16 +184,16 @@ for (const tool of ['look', 'pay']) {
   }
   const callCount = (page) => page.lastMessage.parts.filter((part) => part.toolCallId).length
 
-  test(`${tool} executes once although the model fails, without partial messages`, async (t) => {
+  test(`${tool} executes once although the model fails, and only the first attempt stores its result`, async (t) => {
     const app = new DurableApp(t, hf)
-    const types = new Set()
+    const ids = new Set()
     app.say = async () => {
-      for await (const { type } of hf.sessions.events(app.id)) types.add(type)
+      ids.add((await partialOf(app)).id)
       return app.prompts.length < 4 ? text('Wro', overloaded()) : text('Done')
     }
     const [page, { id }] = await use(app)
     await page.endsWith(hf, [tool, 'Done'])
-    assert.deepEqual([app.executions, callCount(page), [...types]], [1, 1, ['message']])
+    assert.deepEqual([app.executions, callCount(page), ids.size], [1, 1, 1])
     assert.deepEqual(plain(app.prompts[3]), plain(app.prompts[1]))
     assert.match((await recordsOf(hf, id)).join(), tool === 'pay' ? /^tool\/0\// : /^model\/1 done,tool\/1\//)
   })
@@ -205,6 +211,112 @@ for (const tool of ['look', 'pay']) {
     assert.deepEqual([app.executions, callCount(page)], [1, 1])
   })
 }
+
+/** An app whose model is down after `count` results, and asks for a pause of a minute. Returns it and its page. */
+async function waitAfterTools(t, count = 1, execute = () => 'receipt') {
+  const app = Object.assign(new DurableApp(t, cluster.client({ onError() {} })), { outage_ms: undefined, execute })
+  await app.worker.close()
+  app.startWorker()
+  const down = () => Promise.reject(httpError(503, { 'retry-after': '60' }))
+  const { answer } = app
+  app.answer = (context, reply, tools) => {
+    const calling = (given) =>
+      given.question === 'look' && given.results.length < count ? calls(`look/${given.results.length}`) : reply(given)
+    return answer.call(app, context, calling, tools)
+  }
+  app.say = (question) => (question === 'look' ? down() : text('Yes'))
+  const page = await app.open()
+  void page.sendMessage({ text: 'look' })
+  await app.task(1, ({ status, error }) => status === 'queued' && error?.type === 'outage')
+  return [app, page]
+}
+
+test('a new message during an outage keeps the call that has run, also for the model', async (t) => {
+  const [app] = await waitAfterTools(t)
+  const page = new Page({ id: app.id, transport: app.connection })
+  await page.sendMessage({ text: 'Hello?' })
+  await page.endsWith(hf, ['look', '', 'Hello?', 'Yes'])
+  const [, , result] = app.prompts.at(-1)
+  assert.deepEqual([app.executions, result.content[0].output.value], [1, 'receipt'])
+})
+
+test('a waiting answer above 4 MiB stores all calls, and its replay gives the model the real outputs', async (t) => {
+  const [app, page] = await waitAfterTools(t, 3, () => 'x'.repeat(1_400_000))
+  const log = await Log.read(hf, app.id)
+  await log.addFurtherParts(hf)
+  const states = log.entries()[1].message.parts.flatMap(({ state }) => state ?? [])
+  assert.deepEqual(states, ['output-error', 'output-available', 'output-available'])
+
+  page.transport.disconnect()
+  const { id } = await app.task(1, Boolean)
+  await hf.tasks.cancel(id)
+  app.say = () => text('Done')
+  await hf.tasks.retry(id)
+  await (await app.open()).endsWith(hf, ['look', 'Done'])
+  const sizes = app.prompts.at(-1).flatMap(({ content }) => content.flatMap(({ output }) => output?.value.length ?? []))
+  assert.deepEqual([app.executions, sizes], [3, Array(3).fill(1_400_000)])
+  assert.deepEqual(await hf.items.list({ prefix: `ai-answers/${app.id}/` }).toArray(), [])
+})
+
+test('an attempt that is stopped before it has replayed a result keeps the stored one', async (t) => {
+  const app = new DurableApp(t, cluster.client({ onError() {} }))
+  const replaying = gate()
+  app.before = () => app.executions > 0 && (replaying.open(), never())
+  app.say = () => text(overloaded())
+  const page = await app.open()
+  const sending = page.sendMessage({ text: 'look' })
+  await replaying
+  await Promise.all([hf.tasks.cancel((await app.task(1, Boolean)).id), sending])
+  await app.task(1)
+  const [, { type, data }, ...others] = await hf.sessions.events(app.id).toArray()
+  assert.deepEqual([type, callIn(data).output, others], ['message', 'receipt', []])
+})
+
+test('a partial message that is refused fails nothing, and is reported', async (t) => {
+  const [errors, refused] = [[], gate()]
+  const refusing = async (url, init) =>
+    String(init.body).includes('partial_message')
+      ? new Response('{"type":"/problems/session-full"}', { status: 409 })
+      : fetch(url, init)
+  const onError = ({ message }) => (errors.push(message), refused.open())
+  const app = new DurableApp(t, cluster.client({ fetch: refusing, onError }))
+  app.say = () => refused.then(() => text('Done'))
+  await (await app.open(['look'])).endsWith(hf, ['look', 'Done'])
+  const { id, attempts } = await hf.tasks.get((await app.task(1)).id)
+  assert.deepEqual([errors, attempts ?? []], [[`could not store the partial message of task ${id}`], []])
+})
+
+test('a replay continues the partial message of an attempt without durable, which stays', async (t) => {
+  const app = new DurableApp(t, cluster.client({ onError() {} }))
+  let attempts = 0
+  app.answer = (context, _, tools) => {
+    const attempt = ++attempts
+    const reply = ({ results: { length } }) =>
+      length < Math.min(attempt, 2) ? calls(`look/${length}`) : text(attempt < 3 ? overloaded() : 'Done')
+    return (attempt === 1 ? App : DurableApp).prototype.answer.call(app, context, reply, tools)
+  }
+  const page = await app.open(['look'])
+  await page.endsWith(hf, ['look', 'Done'])
+  assert.deepEqual([app.executions, page.lastMessage.parts.filter(({ output }) => output).length], [2, 2])
+})
+
+test('a worker of the previous release continues the partial message of a waiting answer', async (t) => {
+  const [app, page] = await waitAfterTools(t, 6, () => 'x'.repeat(10_000))
+  page.transport.disconnect()
+  await app.worker.close()
+  const released = await importRelease(cluster.directory)
+  const handler = released.answerWith(async ({ task, messages }) =>
+    streamText({
+      ...released.durable(task, { model: modelOf(({ results }) => text(`${results.length} results`)) }),
+      messages: await convertToModelMessages(messages),
+    }).toUIMessageStream(),
+  )
+  app.worker = new released.Holdfast({ endpoints: cluster.endpoints }).worker(app.id, handler)
+  const { id } = await app.task(1, Boolean)
+  await hf.tasks.cancel(id)
+  await hf.tasks.retry(id)
+  await (await app.open()).endsWith(hf, ['look', '6 results'])
+})
 
 test('text streams live, and a stop keeps it', async (t) => {
   const app = new DurableApp(t, hf)

@@ -236,7 +236,6 @@ const nested = (levels) => (levels === 0 ? 0 : [nested(levels - 1)])
 
 for (const [name, output, cause] of [
   ['a bigint', 1n, /not JSON/],
-  ['4 MiB', 'x'.repeat(4 * MIB), /4 MiB/],
   ['56 levels', nested(56), /nesting/],
 ]) {
   test(`an output with ${name} fails the answer at once`, async (t) => {
@@ -248,6 +247,15 @@ for (const [name, output, cause] of [
     assert.match(callIn((await assertAnswersAgain(app)).messages[1]).errorText, cause)
   })
 }
+
+test('an output of 4 MiB reaches the model, and the chat has a note in its place', async (t) => {
+  const app = new App(t, cluster.client({ onError() {} }))
+  app.execute = () => 'x'.repeat(4 * MIB)
+  const [page] = await use(app, 'pay')
+  await page.endsWith(hf, ['pay', 'pay!'])
+  assert.match(callIn(page.lastMessage).errorText, /output was removed/)
+  assert.equal(app.prompts.at(-1).at(-1).content[0].output.value.length, 4 * MIB)
+})
 
 test('outputs just within the limits are stored', async (t) => {
   for (const output of [nested(55), 'x'.repeat(4 * MIB - 2500)]) {

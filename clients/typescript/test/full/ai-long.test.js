@@ -99,6 +99,29 @@ test('growing rows and a tool output of 300 kB arrive before the end', async (t)
   await page.endsWith(hf, ['go', 'written'])
 })
 
+test('calls and text go on streaming after outputs have filled three drafts, also in a late tab', async (t) => {
+  // A further draft escapes each quote once more, so the second output would fit if only its own size counted.
+  const outputs = ['a'.repeat(200 * KIB), '"'.repeat(150 * KIB), 'b'.repeat(500 * KIB), 'c'.repeat(20 * KIB), 'small']
+  const chunks = outputs.flatMap((output, i) => [
+    { type: 'tool-input-available', toolCallId: `${i}`, toolName: 'read', input: {} },
+    { type: 'tool-output-available', toolCallId: `${i}`, output },
+  ])
+  const app = new App(t, hf)
+  const end = holdAfter(app, chunks)
+  const [page, late] = [await app.open(), await app.open()]
+  const sizesIn = ({ lastMessage }) => lastMessage.parts.slice(0, outputs.length).map(({ output }) => output?.length)
+  void page.sendMessage({ text: 'go' })
+  await page.shows('written')
+  void late.resumeStream()
+  await late.shows('written')
+  for (const each of [page, late]) assert.deepEqual(sizesIn(each), [200 * KIB, undefined, 500 * KIB, undefined, 5])
+  end.open()
+  for (const each of [page, late]) {
+    await until(() => each.status === 'ready')
+    await each.endsWith(hf, ['go', 'written'])
+  }
+})
+
 test('an answer that ends with transient data is stored only after a node has that data', async (t) => {
   const requests = []
   const app = new App(t, cluster.client(recordInto(requests)))

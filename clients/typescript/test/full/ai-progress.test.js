@@ -4,30 +4,38 @@ import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 import { stepCountIs } from 'ai'
+import { answerWith } from 'holdfast-client/ai'
 
-import { App, callIn, never } from '../lib/ai-app.js'
-import { plain } from '../lib/ai-chat.js'
+import { Assembly } from '../../dist/esm/ai/assembly.js'
+import { fitted } from '../../dist/esm/ai/fitting.js'
+import { assemble } from '../../dist/esm/ai/messages.js'
+import { forModel } from '../../dist/esm/ai/unfinished.js'
+import { App, callIn, decide, never } from '../lib/ai-app.js'
+import { plain, textOf } from '../lib/ai-chat.js'
 import { answer, calls, httpError, overloaded, text, toolOf } from '../lib/ai-model.js'
 import { Cluster, until } from '../lib/cluster.js'
 import { emptyClient, erase, gate, recordInto } from '../lib/integrations.js'
 
 const cluster = await Cluster.start({ size: 1 })
 const RESULT_BYTES = 10_000
+const MIB = 1024 * 1024
+const REMOVED = 'The tool has run. Its output was removed, because the answer exceeds 4 MiB.'
 const outputOf = (id) => id.padEnd(RESULT_BYTES, '.')
 const outputsIn = (message) => message.parts.flatMap(({ output }) => output ?? [])
 
 /** Its model calls `count` tools, one in each step, and then says "Done". It waits for each result to be stored. */
 class LongApp extends App {
   requests = []
+  outputOf = outputOf
   /** The ids of the calls that have run. */
   executed = []
   say = () => text('Done')
   beforeCall = () => {}
 
   static async start(t, count, options) {
-    const requests = []
-    const hf = await emptyClient(cluster, { onError() {}, ...recordInto(requests) })
-    return Object.assign(new LongApp(t, hf, options), { requests, count })
+    const [requests, errors] = [[], []]
+    const hf = await emptyClient(cluster, { onError: ({ message }) => errors.push(message), ...recordInto(requests) })
+    return Object.assign(new LongApp(t, hf, options), { requests, errors, count })
   }
 
   get writes() {
@@ -42,7 +50,7 @@ class LongApp extends App {
     const execute = (_, { toolCallId }) => {
       this.executed.push(toolCallId)
       context.task.effects.items.add('results', 1)
-      return outputOf(toolCallId)
+      return this.outputOf(toolCallId)
     }
     const reply = async ({ results: { length } }) => {
       if (length > 0) await this.hasStored(length)
@@ -257,4 +265,128 @@ test("a tool that the SDK's timeout has cut off does not run again", async (t) =
   await page.endsWith(app.hf, ['look', 'look!'])
   assert.equal(app.executions, 1)
   assert.match(plain(callIn(page.lastMessage)).errorText, /may or may not have run/)
+})
+
+test('an answer above 4 MiB keeps its report and its newest outputs, and the worker warns once', async (t) => {
+  const app = await LongApp.start(t, 6)
+  app.outputOf = (id) => id.padEnd(id === 'look/0' ? 1000 : 0.9 * MIB, '.')
+  const page = await app.open(['Go'])
+  await page.endsWith(app.hf, ['Go', 'Done'])
+  const ends = page.lastMessage.parts.flatMap(({ output, errorText }) => errorText ?? output?.slice(0, 6) ?? [])
+  assert.deepEqual(ends, ['look/0', REMOVED, REMOVED, 'look/3', 'look/4', 'look/5'])
+  assert.equal(app.executed.length, 6)
+  const { id } = await app.task(1)
+  assert.deepEqual(app.errors, [`the answer of task ${id} exceeds 4 MiB, so 2 of its tool outputs are not stored`])
+})
+
+const callWith = (output, fields) => ({ type: 'tool-look', toolCallId: 'a', state: 'output-available', output, ...fields })
+
+test('a message loses outputs only beyond its limit, and only those above 1 KiB', () => {
+  const parts = [1022, 1023, 0].map((length) => callWith('x'.repeat(length)))
+  const message = { id: 'm', role: 'assistant', parts }
+  parts[2].output = 'x'.repeat(4 * MIB - 2048 - JSON.stringify(message).length)
+  assert.equal(fitted(message, 0).message, message)
+  const { message: short, removed } = fitted(message, 1)
+  assert.deepEqual([short.parts.map(({ errorText }) => errorText), removed], [[undefined, REMOVED, REMOVED], 2])
+})
+
+test('an answer just below 4 MiB leaves room for the deletion of its further parts', async (t) => {
+  const app = await LongApp.start(t, 4)
+  const page = await app.loseWorker()
+  const [{ key }] = await app.furtherParts()
+  await app.hf.transaction((tx) => {
+    for (let i = 1; i < 100; i++) tx.items.put(key.slice(0, -3) + `${i}`.padStart(3, '0'), { parts: [[0, 8]] })
+  })
+  app.count = 5
+  app.outputOf = () => 'x'.repeat(4 * MIB - 4 * RESULT_BYTES - 4096)
+  app.startWorker()
+  assert.equal((await app.task(1)).status, 'succeeded')
+  await page.endsWith(app.hf, ['Go', 'Done'])
+})
+
+test("the model gets neither a provider's call whose output was removed, nor references to its response", () => {
+  const named = (itemId) => ({ providerMetadata: { openai: { itemId } } })
+  const lost = callWith(undefined, { providerExecuted: true, state: 'output-error', errorText: REMOVED })
+  const stepWith = (call) => [
+    { type: 'step-start' },
+    { type: 'reasoning', text: '', ...named('r') },
+    call,
+    { type: 'text', text: 'Found', ...named('t') },
+  ]
+  const whole = stepWith(callWith('found', { providerExecuted: true }))
+  const { parts } = forModel({ parts: [...stepWith(lost), ...whole] }, { isIncomplete: false, isLast: false })
+  assert.deepEqual(parts, [{ type: 'step-start' }, { type: 'text', text: 'Found', ...named(null) }, ...whole])
+})
+
+test('a message that is built piece by piece equals the one that the SDK builds at once', async () => {
+  let seed = 1
+  const random = (below) => (seed = (seed * 48271) % 0x7fffffff) % below
+  const chunks = []
+  for (let step = 0; step < 12; step++) {
+    const [toolCallId, late] = [`call ${random(3)}`, `late ${step}`]
+    const others = [
+      { type: 'data-status', id: `status ${random(2)}`, data: step },
+      { type: 'message-metadata', messageMetadata: { [random(2)]: step } },
+      { type: 'tool-input-available', toolCallId: late, toolName: 'slow', input: {} },
+      ...(step > 0 ? [{ type: 'tool-output-available', toolCallId: `late ${step - 1}`, output: step }] : []),
+    ]
+    chunks.push(
+      { type: 'start-step' },
+      ...(step === 6 ? [{ type: 'data-dropped', data: 0 }, { type: 'reset-step' }] : []),
+      { type: 'text-start', id: 't' },
+      { type: 'tool-input-start', toolCallId, toolName: 'look' },
+      ...others,
+      { type: 'text-delta', id: 't', delta: `${step}` },
+      { type: 'tool-input-delta', toolCallId, inputTextDelta: '{}' },
+      { type: 'text-end', id: 't' },
+      { type: 'tool-input-available', toolCallId, toolName: 'look', input: {} },
+      { type: 'tool-output-available', toolCallId, output: step },
+      { type: 'finish-step', runningToolResults: [{ toolCallId: `late ${Math.max(step - 1, 0)}` }] },
+    )
+  }
+  const [start, arrived] = [{ id: 'm', role: 'assistant', parts: [] }, []]
+  const assembly = new Assembly(start, arrived, 0)
+  let last
+  while (arrived.length < chunks.length) {
+    arrived.push(...chunks.slice(arrived.length, arrived.length + 1 + random(8)))
+    last = await assembly.message(arrived.length - random(3))
+    assert.deepEqual(plain(last), plain((await assemble(start, structuredClone(arrived))).message))
+  }
+  assert.equal((await assembly.message(chunks.length)).parts[1], last.parts[1], 'an old part was built again')
+})
+
+test('with `last`, each attempt reads and gets the same end of a long chat, from a question on', async (t) => {
+  const requests = []
+  const app = new App(t, await emptyClient(cluster, { onError() {}, ...recordInto(requests) }))
+  const old = Array.from({ length: 40 }, (_, i) => ({
+    type: 'message',
+    data: { id: `${i}`, role: i % 2 ? 'assistant' : 'user', parts: [{ type: 'text', text: `${i}` }] },
+  }))
+  await app.hf.sessions.append(app.id, old, { create: { user_id: 'ann' } })
+  const page = await app.open()
+  const given = []
+  async function ask(last, question) {
+    await app.worker.close()
+    const generate = (context) => (given.push(context.messages.map(textOf)), app.generate(context))
+    app.worker = app.hf.worker(app.id, answerWith(generate, { last }))
+    given.length = requests.length = 0
+    await page.sendMessage({ text: question })
+  }
+
+  app.say = () => (app.prompts.length === 2 ? text(overloaded()) : text('Done'))
+  await ask(3, 'look')
+  assert.deepEqual(given, [
+    ['38', '39', 'look'],
+    ['38', '39', 'look', ''],
+  ])
+  await ask(4, 'Next')
+  assert.deepEqual(given, [['look', 'Done', 'Next']])
+  const limits = requests.flatMap(({ url }) => /events\?.*order=desc.*limit=(\d+)/.exec(url)?.[1] ?? [])
+  assert.ok(limits.includes('4') && !limits.includes('8'), `the pages have ${limits} events`)
+  await ask(1, 'pay')
+  await decide(page, true)
+  await until(() => given.length === 2)
+  assert.deepEqual(given, [['pay'], ['pay', '']])
+  await page.shows('Done')
+  assert.throws(() => answerWith(never, { last: 0 }), /options.last/)
 })

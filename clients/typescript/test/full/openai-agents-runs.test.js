@@ -294,3 +294,24 @@ test('bad arguments are refused with their names', async () => {
   })
   assert.equal(error, null)
 })
+
+test('a run above 4 MiB stores every call, its answer and its newest outputs, and warns', async () => {
+  const errors = []
+  const { agent, counts } = payer({ rounds: 3, onPay: () => 'x'.repeat(1_400_000) })
+  const { hf, ask, history } = await setUp(agent, { onError: ({ message }) => errors.push(message) })
+  const task = await ask(runWith(agent), { id: 't' })
+  assert.deepEqual([task.result, counts.payments, (await history()).length], ['Paid.', 3, 8])
+  const outputs = (await new HoldfastSession(hf, 'chat').getItems()).flatMap(({ output }) => output?.text ?? [])
+  assert.deepEqual([outputs[0].slice(0, 17), outputs[1].length, outputs[2].length], ['The tool has run.', 1_400_000, 1_400_000])
+  assert.deepEqual(errors, ['the answer of task t exceeds 4 MiB, so 1 of its tool outputs are not stored'])
+})
+
+test('a run with more additions than a transaction has operations stores them in order', async () => {
+  const { hf, ask } = await setUp(payer().agent)
+  const items = Array.from({ length: 257 }, (_, i) => ({ role: 'user', content: `${i}` }))
+  async function addEach(_, { session }) {
+    for (const item of items) await session.addItems([item])
+  }
+  const task = await ask((task) => HoldfastSession.run(task, 'Go', addEach, { runConfig: {} }))
+  assert.deepEqual([task.status, await new HoldfastSession(hf, 'chat').getItems()], ['succeeded', items])
+})
