@@ -310,14 +310,13 @@ class Chat:
         """Keeps so many messages, as for an edit or a regeneration."""
         self.hf.sessions.rewind(self.id, self.events()[count - 1].seq if count else 0)
 
-    def decide(self, *decisions):
+    def decide(self, *decisions, **fields):
         """Decides the first open requests, and starts the task that continues the message."""
         event = self.events()[-1]
         asking = [each for each in event.data["parts"] if each.get("state") == "approval-requested"]
         for call, approved in zip(asking, decisions, strict=False):
-            call.update(
-                state="approval-responded", approval=call["approval"] | {"approved": approved}
-            )
+            approval = call["approval"] | {"approved": approved} | fields
+            call.update(state="approval-responded", approval=approval)
         self.hf.sessions.rewind(self.id, event.seq - 1)
         self.hf.sessions.append(self.id, [{"type": "message", "data": event.data}])
         self.start(event.data["id"])
@@ -341,6 +340,21 @@ class Chat:
     def stop(self):
         self.hf.tasks.cancel(self.task_id)
         self.wait("cancelled")
+
+    def cancel_when_waiting(self):
+        """Cancels the task while no worker has it, after its first run."""
+        until(
+            lambda: (task := self.hf.tasks.get(self.task_id)).started_at and task.status == "queued"
+        )
+        self.stop()
+
+    def repair(self):
+        """Turns the partial message into the final one."""
+        event = self.events()[-1]
+        assert event.type == "partial_message"
+        self.hf.sessions.rewind(self.id, event.seq - 1)
+        final = {"id": f"{self.task_id}:{new_id()}", "type": "message", "data": event.data}
+        self.hf.sessions.append(self.id, [final])
 
     def retry(self, status="succeeded"):
         self.hf.tasks.retry(self.task_id)

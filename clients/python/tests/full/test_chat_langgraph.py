@@ -6,6 +6,7 @@ from decimal import Decimal
 from typing import Annotated, TypedDict
 
 import pytest
+from langchain.agents import create_agent
 from langchain.agents.middleware import after_model
 from langchain.tools import ToolRuntime
 from langchain_core.language_models import FakeListChatModel
@@ -470,3 +471,21 @@ def test_a_retry_shows_a_response_whose_calls_had_not_begun_at_the_failure(hf, a
         assert chat.last() == ["read output-available"]
         chat.retry()
     assert chat.last() == ["read output-available", "I look.", "look output-available", "Done"]
+
+
+def test_the_next_question_has_the_state_of_an_answer_that_ended_without_a_worker(hf, assistant):
+    def buy(runtime: ToolRuntime) -> Command:
+        """A tool."""
+        result = ToolMessage("bought", tool_call_id=runtime.tool_call_id)
+        return Command(update={"cart": ["book"], "messages": [result]})
+
+    model, saver = assistant.langchain_model(), HoldfastSaver(hf)
+    graph = create_agent(model, [buy], state_schema=State, checkpointer=saver)
+    assistant.responds([Call("buy")], [Release(60_000)], ["Yes"])
+    with chatting(hf, graph) as chat:
+        chat.send("go")
+        chat.cancel_when_waiting()
+        chat.repair()
+        chat.ask("hello?")
+    assert assistant.prompts[-1] == ["user: go", "call: buy", "result: bought", "user: hello?"]
+    assert graph.get_state(THREAD).values["cart"] == ["book"]

@@ -16,6 +16,7 @@ from pydantic_ai.capabilities import AbstractCapability, Hooks, ModelFallback
 
 from chat_lib import Assistant, Call, Chat, count_events_read, text
 from holdfast_client import Fail, Release
+from holdfast_client._fitting import REMOVED
 from holdfast_client.pydantic_ai import HoldfastDurability, answer_chat
 from steps_lib import working
 
@@ -137,6 +138,9 @@ def test_the_model_gets_the_providers_state_only_of_answers_whose_responses_have
         for id, added in ("whole", []), ("continued by another worker", [text("Half")]):
             chat.add("user", text("two"))
             chat.add("assistant", search(id), text("Done"), *added, metadata=mark)
+        lost = search("too large") | {"state": "output-error", "errorText": REMOVED}
+        chat.add("user", text("large"))
+        chat.add("assistant", lost, text("Done"), metadata=mark)
         chat.add("user", text("three"))
         done = search("own") | {"type": "tool-look", "providerExecuted": False}
         chat.start(chat.add("assistant", step, search("stopped"), done))
@@ -208,3 +212,11 @@ def test_last_never_omits_the_question_of_an_approval(hf, assistant):
         chat.decide(True)
         chat.wait()
     assert assistant.prompts == [["user: pay"], ["user: pay", "call: pay", "result: paid"]]
+
+
+def test_the_partial_message_does_not_count_towards_last(hf, assistant):
+    assistant.responds([Call("look")], [Release()], ["Done"])
+    with chatting(hf, assistant.agent(), last=3) as chat:
+        chat.add_turns(2)
+        chat.ask("go")
+    assert assistant.prompts[-1][:3] == ["user: old", "text: old", "user: go"]

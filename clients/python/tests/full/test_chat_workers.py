@@ -1,4 +1,4 @@
-"""What the chat workers of Pydantic AI and LangGraph share. Each test runs with both."""
+"""What the chat workers of Pydantic AI and LangGraph share. Most tests run with both."""
 
 import json
 from functools import partial
@@ -6,7 +6,10 @@ from functools import partial
 import pytest
 
 from chat_lib import FRAMEWORKS, Assistant, Call, Chat, outline_of, text
+from cluster import rounds
 from holdfast_client import Fail, Release
+from holdfast_client._fitting import REMOVED
+from holdfast_client.ai._answer import partial as partial_module
 from holdfast_client.ai._answer import writer
 from holdfast_client.ai._answer.long_draft import DRAFT_BYTES
 from holdfast_client.ai._calls import INTERRUPTED, UNDECIDED
@@ -32,6 +35,11 @@ def assistant(hf):
 def chat(hf, assistant, framework):
     with working(hf, assistant.handler(framework)):
         yield Chat(hf)
+
+
+def usually_with(name):
+    """For a slow test. It runs with the other framework only with HOLDFAST_TEST_ROUNDS."""
+    return pytest.mark.parametrize("framework", FRAMEWORKS if rounds(0, 1) else [name])
 
 
 def call_part(name, state, **fields):
@@ -163,13 +171,13 @@ def test_a_stop_closes_a_running_call_and_keeps_a_finished_one(chat, assistant):
     assert (assistant.count("read"), assistant.count("look")) == (1, 1)
 
 
-def test_only_the_final_failure_stores_the_calls_and_a_retry_continues_them(chat, assistant):
+def test_only_the_final_failure_ends_the_message_and_a_retry_continues_them(chat, assistant):
     counts = []
 
-    async def count_events():
-        counts.append(len(chat.events()))
+    async def count_messages():
+        counts.append(sum(event.type == "message" for event in chat.events()))
 
-    broken = [count_events, "Half", ValueError("secret")]
+    broken = [count_messages, "Half", ValueError("secret")]
     assistant.responds([Call("look")], broken, broken, broken, ["Whole"])
     chat.send("go")
     error = chat.wait("failed").error
@@ -187,25 +195,114 @@ def test_a_failure_without_a_retry_stores_the_calls(chat, assistant):
     assert chat.last() == ["look output-available"]
 
 
-def test_a_release_in_the_last_attempt_stores_nothing(hf, chat, assistant):
+def test_a_release_in_the_last_attempt_is_replayed(hf, chat, assistant):
     assistant.responds([Call("look")], ["Half", Release()], ["Whole"])
     chat = Chat(hf, max_attempts=1)
     assert chat.ask("go") == ["look output-available", "Whole"]
-    assert (chat.events()[-1].seq, assistant.count("look")) == (2, 1)
+    assert (len(chat.events()), assistant.count("look")) == (2, 1)
 
 
-def test_an_answer_outlasts_an_outage_without_storing_a_part(
-    chat, assistant, framework, monkeypatch
-):
+@pytest.fixture
+def outage(framework):
     if framework == "pydantic_ai":
         from pydantic_ai import ModelHTTPError as HttpError
     else:
         from worker_lib import StatusError as HttpError
+    return partial(HttpError, 503, "mock")
+
+
+def test_the_tries_of_an_outage_store_the_partial_message_once(
+    chat, assistant, outage, monkeypatch
+):
     shorten_delays(monkeypatch)
-    outages = ([HttpError(503, "mock")] for _ in range(5))
-    assistant.responds([Call("look")], *outages, ["Whole"])
+    assistant.responds([Call("look")], *([outage()] for _ in range(5)), ["Whole"])
     assert chat.ask("go") == ["look output-available", "Whole"]
-    assert (chat.events()[-1].seq, assistant.count("look")) == (2, 1)
+    assert ([event.seq for event in chat.events()], assistant.count("look")) == ([1, 3], 1)
+
+
+def test_a_new_question_during_an_outage_follows_the_call_that_has_run(chat, assistant):
+    assistant.responds([Call("look")], ["Half", Release(60_000)], ["Yes"])
+    chat.send("go")
+    chat.cancel_when_waiting()
+    assert chat.last() == ["look output-available"]
+    chat.repair()
+    assert chat.ask("hello?") == ["Yes"]
+    assert assistant.prompts[-1] == ["user: go", "call: look", "result: seen", "user: hello?"]
+
+
+def test_a_retry_of_an_answer_that_was_stopped_while_it_waited_repeats_no_call(chat, assistant):
+    assistant.responds([Call("look")], [Release(60_000)], ["Whole"])
+    chat.send("go")
+    chat.cancel_when_waiting()
+    chat.repair()
+    chat.retry()
+    assert (chat.last(), assistant.count("look")) == (["look output-available", "Whole"], 1)
+    assert assistant.prompts[-1] == ["user: go", "call: look", "result: seen"]
+
+
+@usually_with("pydantic_ai")
+def test_an_attempt_that_is_stopped_before_its_replay_keeps_the_stored_result(
+    chat, assistant, monkeypatch
+):
+    async def never_replay(*_):
+        await assistant.reach("replay")
+
+    async def break_the_next_attempt():
+        for module in "pydantic_ai", "langgraph":
+            monkeypatch.setattr(f"holdfast_client.{module}._chat._Chat.run", never_replay)
+
+    assistant.hold("replay")
+    assistant.responds([Call("look")], [break_the_next_attempt, Release()])
+    chat.send("go")
+    assistant.has_begun("replay")
+    chat.stop()
+    assert [event.type for event in chat.events()] == ["message", "message"]
+    assert chat.last() == ["look output-available"]
+
+
+@usually_with("langgraph")
+def test_the_partial_messages_of_an_attempt_total_thrice_its_answer(chat, assistant, monkeypatch):
+    sizes, event_of = [], partial_module.replayed_event_of
+
+    def measuring(task_id, message):
+        sizes.append(len(json.dumps(message)))
+        return event_of(task_id, message)
+
+    monkeypatch.setattr(partial_module, "replayed_event_of", measuring)
+    calls = ([Call("read", {"size": 20_000})] for _ in range(10))
+    assistant.responds(*calls, [Release(60_000)])
+    chat.send("go")
+    chat.cancel_when_waiting()
+    assert chat.last() == ["read output-available"] * 10
+    assert len(sizes) > 1
+    assert sum(sizes[:-1]) < 3 * sizes[-1] + partial_module.WHOLE_BYTES
+
+
+@usually_with("langgraph")
+def test_a_partial_message_that_is_refused_fails_nothing(chat, assistant, monkeypatch, caplog):
+    event_of = partial_module.replayed_event_of
+    monkeypatch.setattr(
+        partial_module, "replayed_event_of", lambda *given: event_of(*given) | {"id": "twice"}
+    )
+    chat.hf.sessions.append(chat.id, [{"id": "twice", "type": "note", "data": {"id": "note"}}])
+    chat.hf.sessions.rewind(chat.id, 0)
+    assistant.responds([Call("look")], [Release()], ["Whole"])
+    assert chat.ask("go") == ["look output-available", "Whole"]
+    assert "cannot store the partial message" in caplog.text
+
+
+def test_half_an_emoji_reaches_no_framework_and_stays_in_the_log(chat, assistant):
+    half = "no \ud83d"
+    chat.add("user", text("old"))
+    chat.add("assistant", STEP, call_part("look", "output-available", output={half: [half]}))
+    chat.ask("pay")
+    chat.decide(False, reason=half)
+    assert not chat.wait().attempts
+    [denied] = [part for part in chat.messages()[-1]["parts"] if "approval" in part]
+    assert denied["approval"]["reason"] == half
+    chat.ask("next")
+    for prompt in assistant.prompts[1:]:
+        assert "".join(prompt).encode().decode().count("no \ufffd") == 3
 
 
 @pytest.mark.parametrize(("fault", "answer"), [("half", "re: hi"), ("usage", "re:")])
@@ -230,7 +327,7 @@ def openai_model(framework, url):
 
 def chunks_in(drafts):
     """Reads the drafts as a page does, whose offsets count UTF-16 units."""
-    first = next(each for each in drafts if "continues" not in each[0])
+    first = next((each for each in drafts if "continues" not in each[0]), [])
     chunks, slots, pieces, count = [*first], {}, "", len(first)
     for head, *parts in sorted(
         (each for each in drafts if each is not first), key=lambda each: each[0]["at"]
@@ -319,14 +416,47 @@ def test_a_full_chat_fails_without_a_retry(hf, chat, assistant):
     assert outline_of(last.data) == ["look output-available"]
 
 
-def test_an_answer_above_4_mib_keeps_its_calls_without_their_outputs(chat, assistant):
-    assistant.responds([Call("read", {"size": 2 * MIB}) for _ in range(2)], ["Done"], ["Next"])
+@usually_with("pydantic_ai")
+def test_an_answer_above_4_mib_loses_its_oldest_large_outputs_but_its_replay_does_not(
+    chat, assistant, caplog
+):
+    sizes = [1022, 1023, *[1_400_000] * 3]
+    assistant.responds(*([Call("read", {"size": each})] for each in sizes), [Release()], ["Done"])
+    assert chat.ask("go")[-1] == "Done"
+    calls = [part for part in chat.messages()[-1]["parts"] if "toolCallId" in part]
+    ends = [call.get("errorText") or len(call["output"]) for call in calls]
+    assert (ends, assistant.count("read")) == ([1022, REMOVED, REMOVED, *sizes[3:]], 5)
+    results = [each for each in assistant.prompts[-1] if each.startswith("result: ")]
+    assert [len(each) - len("result: ") for each in results] == sizes
+    warning = f"task {chat.task_id!r} exceeds 4 MiB, so 2 of its tool outputs"
+    assert caplog.text.count("exceeds 4 MiB") == caplog.text.count(warning) == 2  # One per attempt.
+
+
+@usually_with("langgraph")
+def test_an_answer_whose_text_exceeds_4_mib_fails_and_keeps_its_calls(chat, assistant):
+    words = "w" * (MIB + MIB // 10)
+    assistant.responds(*([words, Call("read", {"size": 2000})] for _ in range(3)), [words])
     chat.send("go")
     task = chat.wait("failed")
     assert task.error.message == "could not store the answer: it exceeds the limit of 4 MiB"
-    assert chat.last()[:2] == ["read output-error"] * 2
-    assert "The tool has run" in chat.messages()[-1]["parts"][1]["errorText"]
-    assert (chat.ask("next"), assistant.count("read")) == (["Next"], 2)
+    assert chat.last() == [words, "read output-available"] * 3
+
+
+@usually_with("pydantic_ai")
+def test_calls_and_text_go_on_streaming_after_outputs_have_filled_three_drafts(chat, assistant):
+    sizes = [400_000, 400_000, 10]
+    last = ["Report", partial(assistant.reach, "model")]
+    assistant.responds(*([Call("read", {"size": each})] for each in sizes), last)
+    assistant.hold("model")
+    chat.send("go")
+    drafts = chat.drafts(lambda drafts: len(drafts) == 3 and "Report" in str(chunks_in(drafts)))
+    assert [len(chunk["output"]) for chunk in chunks_in(drafts) if "output" in chunk] == [
+        400_000,
+        10,
+    ]
+    assistant.release("model")
+    chat.wait()
+    assert chat.last() == [*["read output-available"] * 3, "Report"]
 
 
 def test_the_partial_message_of_a_typescript_attempt_is_continued(hf, assistant, framework):

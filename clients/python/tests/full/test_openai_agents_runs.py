@@ -347,3 +347,32 @@ def test_bad_arguments_are_named(hf):
             assert refusal.value.argument == name
 
     assert ask(hf, handle).error is None
+
+
+def test_a_run_above_4_mib_stores_every_call_its_answer_and_its_newest_outputs(hf, caplog):
+    async def read():
+        return "x" * 1_400_000
+
+    payer = Payer(rounds=3)
+    payer.on_pay = read
+    task = ask(hf, handler_of(payer.agent))
+    assert (task.result, payer.payments, len(history(hf))) == ("Paid.", 3, 8)
+    outputs = [
+        event.data["output"] for event in hf.sessions.events("chat") if "output" in event.data
+    ]
+    assert [outputs[0][:17], *map(len, outputs[1:])] == ["The tool has run.", 1_400_000, 1_400_000]
+    assert caplog.text.count("task 't' exceeds 4 MiB, so 1 of its tool outputs") == 1
+
+
+def test_a_run_with_more_additions_than_a_transaction_has_operations_stores_them_in_order(hf):
+    items = [{"role": "user", "content": str(i)} for i in range(257)]
+
+    async def add_each(session, **_):
+        for item in items:
+            await session.add_items([item])
+
+    async def handle(task):
+        await HoldfastSession.run(task, "Go", add_each)
+
+    assert ask(hf, handle).status == "succeeded"
+    assert [event.data for event in hf.sessions.events("chat")] == items

@@ -30,8 +30,8 @@ class Citing(Assistant):
 
 
 class RecordedStream(attempt.Stream):
-    def __init__(self, task):
-        super().__init__(task)
+    def __init__(self, *given):
+        super().__init__(*given)
         streams.get().append(self)
 
 

@@ -11,6 +11,7 @@ from ._values import Json, Message, Part
 
 # A transaction has 256 operations, and the application's effects need some. The other items expire.
 MOST_DELETED = 100
+DELETION_BYTES = 512
 
 
 @dataclass
@@ -52,6 +53,11 @@ def delete_edits(tx: Operations, keys: list[str]) -> None:
     """For the transaction that stores the whole message."""
     for key in keys[:MOST_DELETED]:
         tx.items.delete(key, or_skip=True)
+
+
+def size_of_deletion(keys: list[str]) -> int:
+    """An upper bound of what `delete_edits` adds to a transaction."""
+    return min(len(keys), MOST_DELETED) * DELETION_BYTES
 
 
 async def delete_further_parts(hf: AsyncHoldfast, session_id: str) -> None:

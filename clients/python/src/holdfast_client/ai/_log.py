@@ -67,6 +67,15 @@ def incomplete_event_of(task_id: str, message: Message) -> NewEvent:
     return {"id": _prefix_of(task_id) + new_id(), "type": MESSAGE, "data": message}
 
 
+def replayed_event_of(task_id: str, message: Message) -> NewEvent:
+    """A partial message that the task's own attempts ignore, because they replay its parts."""
+    return {"id": f"{_prefix_of(task_id)}r{new_id()}", "type": PARTIAL_MESSAGE, "data": message}
+
+
+def is_replayed_by(task_id: str, event_id: str | None) -> bool:
+    return (event_id or "").startswith(f"{_prefix_of(task_id)}r")
+
+
 def is_left_by(task_id: str | None, event_id: str | None) -> bool:
     return task_id is not None and (event_id or "").startswith(_prefix_of(task_id))
 

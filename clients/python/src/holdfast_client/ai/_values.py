@@ -20,10 +20,15 @@ def size_of(value: object) -> int:
     return len(encode(value))
 
 
+def why_too_deep(value: object) -> str | None:
+    is_too_deep = is_deeper(value, MAX_MESSAGE_DEPTH)
+    return f"has more than {MAX_MESSAGE_DEPTH} levels of nesting" if is_too_deep else None
+
+
 def why_unstorable(value: object) -> str | None:
     """Why an event cannot hold this JSON value, or None if it can."""
-    if is_deeper(value, MAX_MESSAGE_DEPTH):
-        return f"has more than {MAX_MESSAGE_DEPTH} levels of nesting"
+    if reason := why_too_deep(value):
+        return reason
     return "exceeds the limit of 4 MiB" if size_of(value) > MAX_MESSAGE_BYTES else None
 
 

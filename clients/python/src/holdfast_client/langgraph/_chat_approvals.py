@@ -10,6 +10,7 @@ from typing import Any
 from langgraph.types import Interrupt
 
 from ..ai._answer.assembler import Chunk, last_step_start
+from ..ai._answer.prompt import well_formed
 from ..ai._calls import INTERRUPTED, approval_of, calls_of, id_of
 from ..ai._values import Json, Message
 from ._chat_messages import INTERRUPT_TOOL, call_chunk, stands_for_interrupt
@@ -74,7 +75,8 @@ def is_from_graph(approval: Json) -> bool:
 def _decision_of(approval: Json) -> Json:
     if approval["approved"]:
         return {"type": "approve"}
-    return {"type": "reject", **({"message": approval["reason"]} if approval.get("reason") else {})}
+    reason = well_formed(approval.get("reason"))
+    return {"type": "reject", **({"message": reason} if reason else {})}
 
 
 def answers_in(message: Message) -> dict[str, Any]:

@@ -21,6 +21,7 @@ from .._client import AsyncTask
 from .._errors import OWNER_DIFFERS, Conflict
 from ..ai._answer.attempt import Turn
 from ..ai._answer.history import entries_of, read_log
+from ..ai._answer.prompt import well_formed
 from ..ai._calls import approval_of, calls_by_id, calls_of, closed_call, is_decided
 from ..ai._threads import chat_thread_id
 from ..ai._values import Json, Message
@@ -171,7 +172,8 @@ class ChatThread:
         if newest.metadata is not None and not self._has_begun(newest):
             await self._saver._fenced_by(self._task).adelete_thread(self._id)
         if not is_whole:
-            messages = [entry.message for entry in entries_of(await read_log(self._task))]
+            entries = entries_of(self._task, await read_log(self._task))
+            messages = [entry.message for entry in entries]
         added = [each for message in messages for each in as_messages(message)]
         return self._with_input(added, input, self.config_at(), set())
 
@@ -190,7 +192,7 @@ class ChatThread:
                 state = newest = await self._end_step(state)
         old, calls = messages_in(state.values), calls_by_id(marked)
         added: list[BaseMessage] = [
-            result_of(id, closed_call(calls[id]) if id in calls else {})
+            result_of(id, well_formed(closed_call(calls[id])) if id in calls else {})
             for id in (call["id"] for call in open_calls_in([*old.values()]))
         ]
         if _count_responses(state) == responses:  # Otherwise, those parts have reached the state.

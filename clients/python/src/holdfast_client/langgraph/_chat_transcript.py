@@ -133,6 +133,7 @@ class Transcript:
             self.preview_result(message)
             result = result_chunk(message, self._is_denied[message.tool_call_id])
             self._settled[id] = version, [result]
+            self._stream.save_results()  # Its call may have counted as refused until now.
 
     def _settle_response(self, id: str, message: AIMessage, is_new: bool) -> list[Chunk]:
         # A message need not have the id of its tokens, so the text identifies its preview.
@@ -197,7 +198,7 @@ class Transcript:
     def message(self, ending: Ending) -> Message:
         # The node that has failed may have refused the responses after the last tool.
         last = takewhile(self._may_be_refused, reversed(self._settled))
-        omitted = [*last] if ending == "failed" else []
+        omitted = [*last] if ending in ("failed", "partial") else []
         message = assemble(self._turn.base, self._settled_chunks({*omitted}))
         if self._requests:
             message = without_held_calls(message)

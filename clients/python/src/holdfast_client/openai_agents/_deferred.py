@@ -9,8 +9,21 @@ from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary
 
 from .. import AsyncTask, Event, Operations, Task
+from .._fitting import REMOVED, is_large_output, warn_of_removed, without_oldest_outputs
 from .._operation import encode
 from ._log import Log
+
+MOST_ADDITIONS = 200  # The rest of a transaction's 256 operations is left to the application.
+# The rest of a request is for the deletion of the rounds, and the end of the task.
+MOST_BYTES = 4 * 1024 * 1024 - 34 * 1024
+# Upper bounds of what an event adds to its item, and an append to its events.
+EVENT_BYTES = 32
+APPEND_BYTES = 512
+
+
+def _without_output(item: Any) -> Any:
+    is_large = item.get("type") == "function_call_output" and is_large_output(item.get("output"))
+    return {**item, "output": REMOVED} if is_large else None
 
 
 class Addition(NamedTuple):
@@ -86,6 +99,24 @@ class Deferred:
             while self._changes.additions:
                 self._take_back()
             self._set_cut(Cut(0, 0, self._log.clear_in(self._task.effects)))
+
+    async def fit(self) -> None:
+        """If the additions exceed one transaction, merges them, and removes outputs as needed."""
+        async with self._turn():
+            additions = self._changes.additions
+            sizes = [len(item) + EVENT_BYTES for addition in additions for item in addition.items]
+            # A handler usually returns the run's answer, so the transaction has it twice.
+            size_bytes = sum(sizes) + sum(sizes[-1:])
+            has_room = size_bytes + len(additions) * APPEND_BYTES <= MOST_BYTES
+            if has_room and len(additions) <= MOST_ADDITIONS:
+                return
+            items, removed = self.added(), 0
+            if size_bytes > MOST_BYTES:
+                items, removed = without_oldest_outputs(items, size_bytes, _without_output)
+            while additions:
+                self._take_back()
+            self._add([*map(encode, items)])
+            warn_of_removed(self._task.id, removed)
 
     def _turn(self) -> asyncio.Lock:
         """Returns the lock that makes overlapping calls take effect in call order."""

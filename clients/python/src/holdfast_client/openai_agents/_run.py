@@ -74,6 +74,7 @@ class AgentRun(RunHooks[Any]):
             finally:
                 if not self._task._run.is_abandoned:
                     await self._rounds.store_end([*before, *history.added(added_before)])
+                    await history.fit()
                     self._rounds.delete_at_end()
 
         return await self._finishing_its_round(asyncio.create_task(run_and_store()))

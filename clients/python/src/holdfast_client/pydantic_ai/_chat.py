@@ -22,6 +22,7 @@ from ..ai._answer.assembler import assemble
 from ..ai._answer.attempt import Ending, Turn, answer, check_task
 from ..ai._answer.history import read_log
 from ..ai._answer.unfinished import up_to_last_call, without_last_text
+from ..ai._calls import is_finished
 from ..ai._log import Log
 from ..ai._values import Message
 from ._chat_chunks import MODEL_EVENTS, Accepted, Converter, closing
@@ -183,6 +184,8 @@ class _Chat:
         message = assemble(base, turn.stream.chunks())
         if ending == "complete" and (not base["parts"] or is_whole(base)):
             return marked_whole(message)
+        if ending == "partial":  # The hooks may not have checked a later response yet.
+            return up_to_last_call(message, len(base["parts"]), is_finished)
         return up_to_last_call(message, len(base["parts"])) if ending == "failed" else message
 
     async def run(self, turn: Turn) -> None:

@@ -16,7 +16,7 @@ from pydantic_ai.ui.vercel_ai.request_types import SubmitMessage, UIMessage
 from .._background.endings import Fail
 from .._causes import member_of
 from ..ai._answer.attempt import Turn
-from ..ai._answer.prompt import answer_for_model, earlier_for_model
+from ..ai._answer.prompt import answer_for_model, earlier_for_model, has_lost_result
 from ..ai._calls import is_call
 from ..ai._values import Message, Part
 
@@ -28,9 +28,10 @@ def is_whole(message: Message) -> bool:
 
     A provider rejects a reference to a response that never ended, so each later question would
     fail. The mark is the number of parts, so that it expires when a part is added or removed.
+    A provider also rejects its own call without the result, which a large answer can lose.
     """
     mark: object = member_of(message.get("metadata"), "holdfast", "whole_parts")
-    return mark == len(message["parts"])
+    return mark == len(message["parts"]) and not any(map(has_lost_result, message["parts"]))
 
 
 def marked_whole(message: Message) -> Message:

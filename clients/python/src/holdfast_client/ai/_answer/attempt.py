@@ -9,6 +9,7 @@ from ..._background.endings import RunEnded
 from ..._checks import MOST_ROWS
 from ..._client import AsyncTask
 from ..._errors import HoldfastError, InvalidArgument, logger
+from ..._fitting import warn_of_removed
 from .._log import Entry, Log, is_left_by, is_overtaken
 from .._values import Message, is_same
 from .history import entries_of
@@ -16,7 +17,8 @@ from .prompt import with_all_calls_decided
 from .stream import Stream
 from .writer import Writer, final_if_full
 
-Ending = Literal["complete", "stopped", "failed"]
+Ending = Literal["complete", "stopped", "failed", "partial"]
+"""A partial answer is still running, or will run again."""
 
 
 @dataclass(frozen=True)
@@ -45,7 +47,7 @@ class Framework(Protocol):
         """Runs the agent, adds its chunks to the turn's stream, and raises its own exception."""
 
     def message(self, turn: Turn, ending: Ending) -> Message:
-        """Returns the message to store, when `run` has ended in this way."""
+        """Returns the message to store, when the answer has ended in this way."""
 
 
 def check_task(task: AsyncTask) -> None:
@@ -67,12 +69,12 @@ async def _has_older_steps(task: AsyncTask, last: Entry) -> bool:
 
 async def _read_chat(task: AsyncTask, framework: Framework) -> tuple[Log, list[Entry]]:
     """If the task has left an incomplete message, first removes what a retry cannot continue."""
-    entries = entries_of(log := await framework.read_log())
+    entries = entries_of(task, log := await framework.read_log())
     if entries and is_left_by(task.id, (last := entries[-1]).event_id):
         kept = framework.resumable(last.message)
         if log.is_partial(last) or not is_same(kept, last.message):
             await Writer(task, log, last.message).replace(kept)
-            entries = entries_of(log := await framework.read_log())
+            entries = entries_of(task, log := await framework.read_log())
     return log, entries
 
 
@@ -104,8 +106,9 @@ async def answer(task: AsyncTask, framework: Framework) -> object:
     if last and last.message["role"] == "assistant":
         base |= entries.pop().message
     left_id = last.event_id if last and is_left_by(task.id, last.event_id) else None
-    turn = Turn(entries, with_all_calls_decided(base), left_id and left_id[-8:], Stream(task))
     writer = Writer(task, log, base)
+    stream = Stream(task, writer.partial, lambda: framework.message(turn, "partial"))
+    turn: Turn = Turn(entries, with_all_calls_decided(base), left_id and left_id[-8:], stream)
 
     turn.stream.add({"type": "start", "messageId": base["id"]})
     try:
@@ -120,5 +123,10 @@ async def answer(task: AsyncTask, framework: Framework) -> object:
             await _keep(task, writer.keep(framework.message(turn, "stopped")))
         elif not (isinstance(error, asyncio.CancelledError) or run.will_run_again(error)):
             await _keep(task, writer.keep(framework.message(turn, "failed")))
+        elif not run.is_abandoned:
+            await _keep(task, writer.partial.save(framework.message(turn, "partial")))
         raise
+    finally:
+        writer.partial.abandon()
+        warn_of_removed(task.id, writer.removed)
     return None

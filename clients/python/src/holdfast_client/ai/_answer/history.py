@@ -7,7 +7,16 @@ from ..._background.endings import Fail
 from ..._client import AsyncTask
 from .._calls import lacks_state
 from .._errors import ChatRefused
-from .._log import Entry, Log, events_backwards, has_parts, is_message, not_a_message, unless_absent
+from .._log import (
+    Entry,
+    Log,
+    events_backwards,
+    has_parts,
+    is_message,
+    is_replayed_by,
+    not_a_message,
+    unless_absent,
+)
 from .._values import Message
 from .prompt import is_own_call
 
@@ -21,7 +30,8 @@ async def _read_back(task: AsyncTask, session_id: str, is_first: IsFirst, likely
         async with aclosing(events_backwards(task.client, session_id, limit=likely)) as events:
             async for event in events:
                 log.events.append(event)
-                if not (is_message(event) and isinstance(event.data, dict)):
+                is_replayed = is_replayed_by(task.id, event.id)
+                if is_replayed or not (is_message(event) and isinstance(event.data, dict)):
                     continue
                 if newer is None or newer != event.data.get("id"):  # Otherwise, an old version.
                     count, newer = count + 1, event.data.get("id")
@@ -55,10 +65,14 @@ def _check(session_id: str, entry: Entry) -> None:
         raise Fail(f'{event} has a tool part without a "state": {remedy}', retry=False)
 
 
-def entries_of(log: Log) -> list[Entry]:
-    """Fails the task if an import or the application has stored something else as a message."""
+def entries_of(task: AsyncTask, log: Log) -> list[Entry]:
+    """The messages, without the partial ones that the task replays.
+
+    Fails the task if an import or the application has stored something else as a message.
+    """
+    others = [event for event in log.events if not is_replayed_by(task.id, event.id)]
     try:
-        entries = log.entries()
+        entries = Log(log.session_id, others).entries()
     except ChatRefused as error:
         raise Fail(str(error), retry=False) from None
     for entry in entries:

@@ -10,6 +10,7 @@ from collections.abc import Callable
 
 from ..._client import AsyncTask
 from ..._errors import logger
+from ..._fitting import is_large_output
 from ..._operation import encode
 from ..._time import now
 from .._values import size_of
@@ -17,6 +18,7 @@ from .assembler import Chunk
 
 DRAFT_BYTES = 256 * 1024
 MOST_DRAFTS = 4
+HEAD_BYTES = 80  # An upper bound.
 PIECE_CHARACTERS = 4096  # The pieces of a long edit are short, so that they fill a draft well.
 SENDING_CHECK_S = 0.01
 LONGEST_SENDING_MS = 2000
@@ -37,16 +39,25 @@ class _Editor:
     def __init__(self) -> None:
         self._slots: dict[bytes, tuple[int, str]] = {}
 
-    def edit_for(self, chunk: Chunk) -> tuple[list[int], str]:
-        """Returns the slot and the lengths of the unchanged ends, and the text between them."""
+    def parts_for(self, chunk: Chunk) -> tuple[list[object], Callable[[], None]]:
+        """Returns the chunk's parts, and a function that makes it the base of the next edit."""
         key = encode([chunk.get(name) for name in ("type", "id", "toolCallId")])
         slot, old = self._slots.get(key, (len(self._slots), ""))
         new = encode(chunk).decode()
-        self._slots[key] = slot, new
         most = min(len(old), len(new))
         start = _longest(most, lambda length: new.startswith(old[:length]))
         end = len(new) - _longest(most - start, lambda length: new.endswith(old[-length:]))
-        return [slot, _utf16_length(new[:start]), _utf16_length(new[end:])], new[start:end]
+        text = new[start:end]
+        starts = range(0, len(text) or 1, PIECE_CHARACTERS)
+        *pieces, last = (text[each : each + PIECE_CHARACTERS] for each in starts)
+        edit = [slot, _utf16_length(new[:start]), _utf16_length(new[end:]), last]
+        return [*pieces, edit], lambda: self._slots.update({key: (slot, new)})
+
+
+def _is_dispensable(chunk: Chunk) -> bool:
+    """The page gets what the draft lacks from the stored message."""
+    is_output = chunk["type"] == "tool-output-available" and not chunk.get("preliminary")
+    return is_output and is_large_output(chunk.get("output"))
 
 
 class LongDraft:
@@ -64,20 +75,19 @@ class LongDraft:
     def add(self, chunk: Chunk) -> None:
         if self._is_full or (len(self._drafts) == 1 and self._put(chunk)):
             return
-        place, text = self._editor.edit_for(chunk)
-        if len(text) > (MOST_DRAFTS - 1) * DRAFT_BYTES:
+        parts, accept = self._editor.parts_for(chunk)
+        drafts = self._drafts_after(parts)
+        # The last draft is kept free of large outputs, so that later calls and text still stream.
+        if drafts >= MOST_DRAFTS and _is_dispensable(chunk):
+            return
+        if drafts > MOST_DRAFTS:
             self._give_up()
             return
-        starts = range(0, len(text) or 1, PIECE_CHARACTERS)
-        *pieces, last = (text[start : start + PIECE_CHARACTERS] for start in starts)
-        for part in *pieces, [*place, last]:
-            if len(self._drafts) > 1 and self._put(part):
-                continue
-            if len(self._drafts) == MOST_DRAFTS:
-                self._give_up()
-                return
-            self._begin_draft()
-            self._put(part)
+        accept()
+        for part in parts:
+            if not (len(self._drafts) > 1 and self._put(part)):
+                self._begin_draft()
+                self._put(part)
 
     async def deliver(self) -> None:
         """Gives the last chunks time to reach the followers, because drafts end with their task."""
@@ -85,6 +95,18 @@ class LongDraft:
         while any(draft._is_sending for draft in self._drafts) and now() < end:
             await asyncio.sleep(SENDING_CHECK_S)
         await asyncio.sleep(DELIVERY_S)
+
+    def _drafts_after(self, parts: list[object]) -> int:
+        """The number of drafts once these parts of an edit are sent, up to one too many."""
+        drafts = len(self._drafts)
+        free_bytes = self._free_bytes if drafts > 1 else 0
+        for part in parts:
+            if (size_bytes := size_of(part) + 1) > free_bytes:
+                drafts, free_bytes = drafts + 1, DRAFT_BYTES - HEAD_BYTES
+            if drafts > MOST_DRAFTS:
+                break
+            free_bytes -= size_bytes
+        return drafts
 
     def _put(self, part: object) -> bool:
         """Returns False if the part does not fit. A node counts its JSON and one more byte."""
@@ -100,7 +122,7 @@ class LongDraft:
         head = {"continues": self.id, "at": self._sent_parts}
         self._drafts.append(self._task.draft())
         self._drafts[-1].add(head)
-        self._free_bytes = DRAFT_BYTES - size_of(head) - 1
+        self._free_bytes = DRAFT_BYTES - HEAD_BYTES
 
     def _give_up(self) -> None:
         self._is_full = True

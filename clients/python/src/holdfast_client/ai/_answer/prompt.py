@@ -1,7 +1,9 @@
 """What a framework gets of the stored messages. The log and the page keep all parts."""
 
 import re
+from typing import Any
 
+from ..._fitting import REMOVED
 from .._calls import (
     UNDECIDED,
     approval_of,
@@ -23,9 +25,22 @@ def is_own_call(part: Part) -> bool:
     return is_call(part) and not part.get("providerExecuted")
 
 
+def has_lost_result(part: Part) -> bool:
+    """Whether the part is a provider's call whose output did not fit into the message."""
+    return bool(part.get("providerExecuted")) and part.get("errorText") == REMOVED
+
+
+def well_formed(value: Any) -> Any:
+    """Replaces lone surrogates. JavaScript leaves one where it cuts a text inside an emoji."""
+    if isinstance(value, str):
+        return value if value.isascii() else SURROGATE.sub("\ufffd", value)
+    if isinstance(value, dict):
+        return {well_formed(name): well_formed(each) for name, each in value.items()}
+    return [*map(well_formed, value)] if isinstance(value, list) else value
+
+
 def _strings_of(part: Part, *names: str) -> Part:
-    given = (name for name in names if isinstance(part.get(name), str))
-    return {name: SURROGATE.sub("\ufffd", part[name]) for name in given}
+    return {name: well_formed(part[name]) for name in names if isinstance(part.get(name), str)}
 
 
 def _plain_part(part: Part) -> Part | None:
@@ -65,7 +80,8 @@ def answer_for_model(message: Message) -> Message:
     parts = [*filter(_is_usable, message["parts"])]
     end = max((i for i, part in enumerate(parts, 1) if _is_result(part)), default=0)
     ending = [part for part in parts[end:] if part["type"] != "reasoning"]
-    return {**message, "parts": parts[:end] + ending}
+    usable: Message = well_formed({**message, "parts": parts[:end] + ending})
+    return usable
 
 
 def earlier_for_model(message: Message) -> Message:

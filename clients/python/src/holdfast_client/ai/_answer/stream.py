@@ -2,11 +2,14 @@
 
 import asyncio
 import math
+from collections.abc import Callable
 
 from ..._client import AsyncTask
 from ..._time import now
+from .._values import Message
 from .assembler import Chunk
 from .long_draft import LongDraft
+from .partial import Partial
 
 FIRST_WINDOW_S = 0.05
 # A draft has at most 256 KiB, and a chunk costs up to 100 bytes besides its text. So the window
@@ -21,10 +24,13 @@ DELTAS = {
     "reasoning-delta": ("id", "delta"),
     "tool-input-delta": ("toolCallId", "inputTextDelta"),
 }
+RESULTS = "tool-output-available", "tool-output-error", "tool-output-denied", "tool-input-error"
 
 
 class Stream:
-    def __init__(self, task: AsyncTask) -> None:
+    def __init__(self, task: AsyncTask, partial: Partial, message: Callable[[], Message]) -> None:
+        """`message` builds the partial message."""
+        self._partial, self._message = partial, message
         self._draft = LongDraft(task)
         self.id = self._draft.id
         self._chunks: list[Chunk] = []
@@ -38,6 +44,10 @@ class Stream:
         if (members := DELTAS.get(chunk["type"])) is None:
             self._flush()
             self._send(chunk)
+            if "toolCallId" in chunk:
+                self._partial.note(chunk, chunk["type"] in RESULTS)
+            if chunk["type"] in RESULTS:
+                self.save_results()
             return
         held, texts = self._held.setdefault((chunk["type"], chunk[members[0]]), (chunk, []))
         texts.append(chunk[members[1]])
@@ -50,6 +60,10 @@ class Stream:
             window_s = FIRST_WINDOW_S + WINDOW_S_PER_CHUNK * len(self._chunks)
             loop = asyncio.get_running_loop()
             self._timer = loop.call_later(min(window_s, LONGEST_WINDOW_S), self._flush)
+
+    def save_results(self) -> None:
+        """Stores the partial message in the background, if it has gained enough."""
+        self._partial.save_soon(self._message)
 
     def chunks(self) -> list[Chunk]:
         """The stream's own list of all chunks so far, without transient data."""
