@@ -12,10 +12,12 @@ import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { PATIENCE_MS, rounds } from '../lib/cluster.js'
+import { PATIENCE_MS, rounds, until } from '../lib/cluster.js'
 import { isAtNode } from '../lib/interruptions/gate.js'
 import { PROGRAMS } from '../lib/interruptions/programs.js'
+import { REMINDER } from '../lib/interruptions/provider.js'
 import { Table } from '../lib/interruptions/table.js'
+import { ChatUser } from '../lib/interruptions/users.js'
 import { TOP } from '../lib/project.js'
 
 process.setMaxListeners(0) // Each cluster has one for the exit.
@@ -50,10 +52,17 @@ async function retry(cells, assertEnd = () => {}) {
   )
 }
 
+/** The new message cancels the answer. Its own answer calls each tool of which the prompt has no call. */
+async function askWhileWaiting(cell) {
+  await until(() => cell.lastTask().then(({ status, error }) => status === 'queued' && error?.type === 'outage'))
+  await cell.user.ask(REMINDER)
+  cell.gate.modelFault = () => {}
+}
+
 /**
  * `run` gets the cells when each is held at its point, and releases them. `at` selects the points. `column` is the
  * interruption's column in the manual's table. After one that `mayCancel`, a task can end as cancelled. `size` is the
- * number of nodes that it needs, if that is more than one.
+ * number of nodes that it needs, if that is more than one. `isFor` selects the programs.
  */
 const INTERRUPTIONS = {
   'a deployment': {
@@ -86,6 +95,16 @@ const INTERRUPTIONS = {
       releaseAll(cells)
       await cluster.stopNode(leader)
       await cluster.startNode(leader)
+    },
+  },
+  'a new message during an outage': {
+    column: 'new message during an outage',
+    at: atModel,
+    isFor: ({ User }) => User === ChatUser,
+    async run(cells) {
+      for (const { gate } of cells) gate.modelFault = () => 503
+      releaseAll(cells)
+      await Promise.all(cells.map(askWhileWaiting))
     },
   },
   'a 503': {
@@ -223,7 +242,7 @@ async function interrupt(t, table, points, interruption) {
 const selected = (all, pattern) => Object.entries(all).filter(([name]) => new RegExp(pattern ?? '').test(name))
 
 async function runRow(t, program, number) {
-  const all = selected(INTERRUPTIONS, env.INTERRUPTIONS)
+  const all = selected(INTERRUPTIONS, env.INTERRUPTIONS).filter(([, { isFor = Boolean }]) => isFor(program))
   const isWhole = rounds(0, 1) > 0 || env.INTERRUPTIONS !== undefined
   // If the program has no point for the interruption whose turn it is, it gets the next possible one.
   const inTurn = all.map((_, i) => all[(number + i) % all.length])

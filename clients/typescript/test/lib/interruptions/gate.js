@@ -12,6 +12,8 @@ import { gate as latch } from '../integrations.js'
 import { flawOf, responseTo } from './provider.js'
 
 const isBackground = ({ url }) => /\/(agents\/|drafts\b)/.test(url)
+/** Whether a write has a partial message that the task's own attempts ignore. */
+const isForRoute = (body) => /:r[\da-f-]{36}"/.test(body)
 export const isAtNode = (point) => /read|write/.test(point)
 const problem = (res, status, body, headers) =>
   res.writeHead(status, { 'content-type': 'application/json', ...headers }).end(JSON.stringify(body))
@@ -149,7 +151,7 @@ export class Gate {
   async #node(req, body, res) {
     if (isBackground(req)) return this.#forward(this.#endpoints[0], req, body, res)
     const kind = req.method === 'GET' ? 'read' : 'write'
-    const stored = kind === 'write' ? this.unstoredTools.filter((tool) => this.#unstored.get(tool)) : []
+    const stored = kind === 'write' && !isForRoute(body) ? this.unstoredTools.filter((tool) => this.#unstored.get(tool)) : []
     if (!(await this.#pass(`before ${this.#number(kind)}`, res))) return
     if (this.nodeErrors > 0) {
       this.nodeErrors--

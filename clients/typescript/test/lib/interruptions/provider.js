@@ -4,6 +4,8 @@
 // ANSWER. It does not repeat a call that has a result, even an error, so every repeated payment is the worker's.
 
 export const QUESTION = 'Pay the bill'
+/** The model treats it like QUESTION. */
+export const REMINDER = 'Please pay it'
 /** The model answers any other question at once. */
 export const LATER_QUESTION = 'Are you there?'
 export const ANSWER = 'That is all, from start to end.'
@@ -23,7 +25,8 @@ export function flawOf(messages) {
 }
 
 function nextTool({ messages, tools = [] }) {
-  if (textOf(messages.findLast(({ role }) => role === 'user').content) !== QUESTION) return undefined
+  const question = textOf(messages.findLast(({ role }) => role === 'user').content)
+  if (question !== QUESTION && question !== REMINDER) return undefined
   const called = messages.flatMap(({ tool_calls }) => tool_calls ?? []).map((call) => call.function.name)
   return TOOLS.find((name) => tools.some((tool) => tool.function.name === name) && !called.includes(name))
 }
