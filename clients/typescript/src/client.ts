@@ -40,10 +40,13 @@ export class Client {
     this.tasks = new Tasks(scope)
     this.agents = new Agents(scope)
     this.schedules = new Schedules(scope)
+    const { dependsOnCaller, transport, nextTurn, hashing } = scope.cluster
     const internals: Internals = {
       commit: (steps) => commit(scope, steps, {}),
+      // Outside Node.js, a turn needs a timer, which a test may have faked.
+      sharingTurn: transport.hasBackground && !dependsOnCaller ? nextTurn : undefined,
       read: (operation, options) => bodyOf(scope, operation, options),
-      hashing: scope.cluster.hashing,
+      hashing,
     }
     Object.assign(this, { [INTERNALS]: internals })
   }

@@ -67,6 +67,11 @@ export class Cluster {
     this.current = Math.floor(Math.random() * this.endpoints.length)
   }
 
+  /** A token function or a hook may depend on the caller, so callers cannot share a request. */
+  get dependsOnCaller(): boolean {
+    return this.hasTokenFunction || this.aroundRequest !== undefined
+  }
+
   /** Checked on use, because a server that renders a page also creates the page's client. */
   checkEndpoints(): void {
     if (this.endpoints.length === 0)

@@ -53,13 +53,11 @@ export class Histories {
     }
   }
 
-  /** A token function or a hook may depend on the caller. */
   #mayShare({ deadline_ms, consistency, min_revision, background }: SendOptions): boolean {
-    const { hasTokenFunction, aroundRequest } = this.#cluster
     const hasOptions =
       [deadline_ms, min_revision, background].some((option) => option !== undefined) ||
       (consistency ?? 'linearizable') !== 'linearizable'
-    return !hasOptions && !hasTokenFunction && aroundRequest === undefined && now() >= this.#unbatched_until
+    return !hasOptions && !this.#cluster.dependsOnCaller && now() >= this.#unbatched_until
   }
 
   async #join(operation: Operation, { consistency }: SendOptions): Promise<unknown> {

@@ -6,7 +6,9 @@ import type { Step, TransactionResult } from './transaction.js'
 
 export interface Internals {
   /** Executes operations that are already encoded, as one transaction. */
-  commit(steps: readonly Step[]): Promise<TransactionResult>
+  commit: (steps: readonly Step[]) => Promise<TransactionResult>
+  /** Waits for other commits of this turn of the event loop. Undefined if the client's callers share no requests. */
+  sharingTurn: Platform['nextTurn'] | undefined
   /** Sends a read, and returns the response's body. */
   read<Body>(operation: Operation, options: SendOptions): Promise<Body>
   hashing: Platform['hashing']

@@ -106,6 +106,7 @@ export async function writeAll(
   user_id: string | undefined,
   first: readonly Write[],
   last: readonly Write[],
+  commit: (steps: Step[]) => Promise<unknown> = internalsOf(hf).commit,
 ): Promise<void> {
   function* groups(): Generator<Step[]> {
     for (const write of first) yield [stepOf(write, user_id)]
@@ -115,5 +116,5 @@ export async function writeAll(
     group.length,
     group.reduce((sum, step) => sum + bytesOf(step), 0),
   ]
-  for (const batch of batchesOf(groups(), MOST_BYTES_SENT, sizeOf)) await internalsOf(hf).commit(batch.flat())
+  for (const batch of batchesOf(groups(), MOST_BYTES_SENT, sizeOf)) await commit(batch.flat())
 }

@@ -17,6 +17,7 @@ import { concat } from '../encoding.js'
 import { InvalidArgument, PreconditionFailed } from '../errors.js'
 import { UNSEEN } from './breakpoints.js'
 import type { Cache } from './cache.js'
+import { commitShared } from './commits.js'
 import { attemptOf, placeOf, userOf } from './config.js'
 import { segmentOf, type CheckpointRecord, type ThreadKeys, type Value, type WritesRecord } from './layout.js'
 import type { Limiter } from './limiter.js'
@@ -155,7 +156,7 @@ export class Writer {
       const user_id = named ?? owner
       this.cache.users.set(keys.entry, user_id)
       const { client = this.hf, unstored = [] } = attemptOf(config) ?? {}
-      await writeAll(client, user_id ?? undefined, [...unstored, ...first], last)
+      await writeAll(client, user_id ?? undefined, [...unstored, ...first], last, (steps) => commitShared(client, steps))
       unstored.length = 0
     })
   }

@@ -1,6 +1,7 @@
 // The checkpointer with real graphs, and what it stores for them.
 import assert from 'node:assert/strict'
 import { Hash, createHash, randomBytes } from 'node:crypto'
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { test } from 'node:test'
 
 import { AIMessageChunk, RemoveMessage } from '@langchain/core/messages'
@@ -317,6 +318,47 @@ test('any user_id fails no run', async () => {
 
 /** As a streaming model leaves it: with members that are undefined. */
 const streamed = () => new AIMessageChunk('a'.repeat(500)).concat(new AIMessageChunk('b'.repeat(500)))
+
+/** The number of different writes that Node's transport sends during the work. */
+async function countWrites(work) {
+  const keys = new Set()
+  const note = ({ request }) => request.hasHeader('idempotency-key') && keys.add(request.getHeader('idempotency-key'))
+  subscribe('http.client.request.start', note)
+  await work().finally(() => unsubscribe('http.client.request.start', note))
+  return keys.size
+}
+
+test('the writes of one turn of the event loop share a request, unless a hook or a token function needs its caller', async () => {
+  const counts = []
+  for (const options of [{}, { aroundRequest: (_, send) => send() }, { token: () => undefined }]) {
+    const saver = new HoldfastSaver(await emptyClient(cluster, options))
+    const config = await put(saver, threadOf('t'), {})
+    const write = (task_id) => saver.putWrites(config, [['a', task_id]], task_id)
+    counts.push(await countWrites(() => Promise.all([write('x'), write('y'), put(saver, config, { a: 1 })])))
+    assert.equal((await saver.getTuple(config)).pendingWrites.length, 2)
+    assert.deepEqual(await valuesOf(saver, threadOf('t')), { a: 1 })
+    // The revisions of one task's writes decide which of them count.
+    assert.equal(await countWrites(() => Promise.all([write('z'), write('z')])), 2)
+  }
+  assert.deepEqual(counts, [1, 3, 3])
+})
+
+test('a refusal of a shared request fails only its cause', async () => {
+  const hf = await emptyClient(cluster)
+  const saver = new HoldfastSaver(hf)
+  const [ids, configs] = [['kept', 'transferred', 'also kept'], []]
+  for (const id of ids) configs.push(await put(saver, threadOf(id, { user_id: 'ada' }), {}))
+  const writeAll = (text) =>
+    Promise.allSettled(configs.map((config) => saver.putWrites(config, [['__error__', text]], 'task')))
+  await writeAll('old')
+  await new HoldfastSaver(hf).transferThread('transferred', 'bob')
+  assert.deepEqual(
+    (await writeAll('new')).map(({ reason }) => reason?.type),
+    [undefined, 'owner-differs', undefined],
+  )
+  const stored = await Promise.all(configs.map(async (config) => (await saver.getTuple(config)).pendingWrites[0][2]))
+  assert.deepEqual(stored, ['new', 'old', 'new'])
+})
 
 test('step 290 sends at most 10 % more than step 10, in 2 requests', async (t) => {
   const { hf, takeRequests } = await measuredClient()
