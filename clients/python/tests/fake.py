@@ -7,8 +7,9 @@ import selectors
 import socket
 from contextlib import contextmanager
 from dataclasses import dataclass
+from types import SimpleNamespace
 
-from holdfast_client import Holdfast, _io_async, _io_sync, _time
+from holdfast_client import Holdfast, _io_sync, _time
 from holdfast_client._background import thread
 
 
@@ -97,9 +98,6 @@ class Socket:
         self._pieces = respond(request)
         self._next = None
 
-    def extra(self, attribute):
-        return None
-
     async def send(self, buffer):
         if self._fake.ms_per_kib:
             await asyncio.sleep(len(buffer) // 1024 * self._fake.ms_per_kib / 1000)
@@ -126,8 +124,44 @@ class Socket:
         if self._next:
             self._next.cancel()
 
-    async def aclose(self):
-        self.close()
+
+class Transport:
+    """Connects a fake socket to a protocol of asyncio."""
+
+    def __init__(self, socket, protocol):
+        self._socket, self._protocol = socket, protocol
+        self._tasks = [asyncio.create_task(self._read())]
+        protocol.connection_made(self)
+
+    async def _read(self):
+        while piece := await self._socket.receive(0):
+            self._protocol.data_received(piece)
+        self._protocol.eof_received()
+
+    async def _write(self, data):
+        await self._socket.send(data)
+        self._protocol.resume_writing()
+
+    def write(self, data):
+        self._protocol.pause_writing()
+        self._tasks.append(asyncio.create_task(self._write(data)))
+
+    def get_extra_info(self, name):
+        return SimpleNamespace(fileno=lambda: -1)
+
+    def is_closing(self):
+        return not self._tasks
+
+    def abort(self):
+        while self._tasks:
+            self._tasks.pop().cancel()
+        self._socket.close()
+        self._protocol.connection_lost(None)
+
+    def ignore(self, *values):
+        pass
+
+    set_write_buffer_limits = pause_reading = resume_reading = write_eof = ignore
 
 
 class BlockingSocket:
@@ -150,7 +184,7 @@ class BlockingSocket:
         return self._fake.block(wait())
 
     def connect(self, address):
-        self._inner = self._fake.block(_io_async.connect_tcp(*address))
+        self._inner = self._fake.block(self._fake.connect(*address))
 
     def setsockopt(self, *option):
         pass
@@ -194,19 +228,23 @@ class Fake:
         self.refuses = lambda request: False
         self._blocked = None
 
-        async def connect_tcp(host, port):
-            request = Request(self.now, port - 7000, answered=self.loop.create_future())
-            if self.refuses(request):
-                raise ConnectionRefusedError("refused")
-            return Socket(self, request)
+        async def create_connection(factory, host, port):
+            protocol = factory()
+            return Transport(await self.connect(host, port), protocol), protocol
 
-        monkeypatch.setattr(_io_async, "connect_tcp", connect_tcp)
+        self.loop.create_connection = create_connection
         monkeypatch.setattr(_io_sync, "_new_socket", lambda address: BlockingSocket(self))
         monkeypatch.setattr(_io_sync, "_shut_down", BlockingSocket.shut_down)
         monkeypatch.setattr(_time, "monotonic", self.loop.time)
         monkeypatch.setattr(_time, "random", lambda: self.random)
         monkeypatch.setattr(_io_sync, "sleep", lambda seconds: self.block(asyncio.sleep(seconds)))
         monkeypatch.setattr(thread, "get_loop", lambda: self.loop)
+
+    async def connect(self, host, port):
+        request = Request(self.now, port - 7000, answered=self.loop.create_future())
+        if self.refuses(request):
+            raise ConnectionRefusedError("refused")
+        return Socket(self, request)
 
     def close(self):
         async def end_all():

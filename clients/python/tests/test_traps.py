@@ -2,6 +2,7 @@
 
 import asyncio
 import signal
+import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -9,6 +10,8 @@ import pytest
 
 from cluster import until
 from holdfast_client import AsyncHoldfast, Holdfast, HoldfastError
+from holdfast_client._http import PIECE_BYTES
+from holdfast_client._tcp import TcpStream
 from programs import assert_exit_after_wait, patient_client, running
 from servers import scripted, serving, witnessing
 
@@ -41,6 +44,52 @@ os._exit(0)
 """
     with running(cluster, program):
         pass
+
+
+def test_a_child_that_runs_its_parents_loop_does_not_read_the_parents_connection(cluster):
+    program = """
+loop = asyncio.new_event_loop()
+get = lambda client: loop.run_until_complete(client.as_async().request("GET", "/")).body
+hf = Holdfast(url)
+assert get(hf) == "first"
+if (child := os.fork()) == 0:
+    Holdfast(url).request("GET", "/")
+    loop.run_until_complete(asyncio.sleep(0))
+    os._exit(0)
+assert os.waitpid(child, 0)[1] == 0
+assert get(hf) == "third"
+os._exit(0)
+"""
+
+    def response(text):
+        return b"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\n" + text
+
+    def second():
+        """The parent finds this byte, and leaves its connection, unless the child has taken it."""
+        requests[0][0].connection.sendall(b"x")
+        yield response(b"child")
+
+    with (
+        scripted([response(b"first")], second(), [response(b"third")]) as (url, requests),
+        running(cluster, f"url = {url!r}{program}"),
+    ):
+        pass
+    assert len({handler for handler, _ in requests}) == 3
+
+
+async def test_a_connection_reads_ahead_only_up_to_a_limit():
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        tcp = await TcpStream.connect(*listener.getsockname())
+        with listener.accept()[0] as server:
+            sending = asyncio.create_task(asyncio.to_thread(server.sendall, bytes(PIECE_BYTES + 1)))
+            while len(tcp._unread) <= PIECE_BYTES:
+                await asyncio.sleep(0.001)
+            assert not tcp._transport.is_reading()
+            await sending
+            server.sendall(b"more")
+            pieces = [await tcp.receive() for _ in range(3)]
+        await tcp.aclose()
+    assert pieces == [bytes(PIECE_BYTES), bytes(1), b"more"]
 
 
 def test_rule_14_each_loop_has_its_own_connections_and_closes_them(cluster):

@@ -12,16 +12,16 @@ from typing import TYPE_CHECKING, get_args
 from weakref import WeakKeyDictionary
 
 import anyio
-from anyio import connect_tcp
-from anyio.abc import ByteStream, SocketAttribute
+from anyio.abc import ByteStream
 from anyio.streams.tls import TLSStream
 
 from ._addresses import Address, FailedAddresses
 from ._http import MOST_CALLS, PIECE_BYTES, Request, TimeLimits
-from ._idle import Idle, is_stale
+from ._idle import Idle
 from ._operation import QueueName
 from ._response import ResponseReader
 from ._settings import Endpoint
+from ._tcp import Expired, TcpStream
 from ._time import seconds_until
 from ._waiter import Waiter
 
@@ -47,7 +47,7 @@ def cleaning_up() -> AbstractContextManager[object]:
     return anyio.CancelScope(shield=True)
 
 
-_DISCONNECTS = (anyio.BrokenResourceError, anyio.ClosedResourceError, anyio.EndOfStream)
+_DISCONNECTS = (anyio.BrokenResourceError, anyio.EndOfStream)
 
 
 def _error_of(disconnect: Exception) -> ConnectionError:
@@ -60,6 +60,9 @@ class _Waiter(Waiter):
     def __init__(self, witness: "Witness | None") -> None:
         self._loop = asyncio.get_running_loop()
         self._timeout: asyncio.Timeout | None = None
+        """The time limit for connecting."""
+        self.tcp: TcpStream | None = None
+        """The exchange's connection, once it is established."""
         super().__init__(witness)
         self._timer: asyncio.TimerHandle | None = None
         if witness is not None:
@@ -75,7 +78,9 @@ class _Waiter(Waiter):
 
     def _expire(self) -> None:
         self.is_abandoned = True
-        if self._timeout is not None:
+        if self.tcp is not None:
+            self.tcp.expire()
+        elif self._timeout is not None:
             with suppress(RuntimeError):  # The operation has ended, or is timing out.
                 self._timeout.reschedule(self._loop.time())
 
@@ -83,18 +88,19 @@ class _Waiter(Waiter):
         if self._timer is not None:
             self._timer.cancel()
         self._timeout = None  # It refers to the task.
+        self.tcp = None  # Another exchange may take the connection.
         super().close()
 
 
-async def _connect_to(address: Address) -> ByteStream:
+async def _connect_to(address: Address) -> TcpStream:
     ip, port, *v6 = address
     # Append the scope id to a link-local IPv6 address, which is unusable without it.
-    return await connect_tcp(f"{ip}%{v6[1]}" if v6 and v6[1] else ip, port)
+    return await TcpStream.connect(f"{ip}%{v6[1]}" if v6 and v6[1] else ip, port)
 
 
-async def _race(addresses: list[Address]) -> tuple[Address, ByteStream]:
+async def _race(addresses: list[Address]) -> tuple[Address, TcpStream]:
     """Returns the first connection that succeeds. Each address has a head start over the next."""
-    winner: tuple[Address, ByteStream] | None = None
+    winner: tuple[Address, TcpStream] | None = None
     errors: list[OSError] = []
 
     async def connect(address: Address, has_failed: anyio.Event) -> None:
@@ -127,17 +133,28 @@ async def _race(addresses: list[Address]) -> tuple[Address, ByteStream]:
 
 
 class _Connection:
-    def __init__(self, endpoint: Endpoint, address: Address | None, stream: ByteStream) -> None:
+    def __init__(self, endpoint: Endpoint, address: Address | None, tcp: TcpStream) -> None:
         self.endpoint = endpoint
         self.address = address
         """None if the endpoint has only one address."""
-        self.stream = stream
-        self.socket = stream.extra(SocketAttribute.raw_socket)
+        self.tcp = tcp
+        self.stream: ByteStream = tcp
+        """`tcp`, or the TLS stream around it."""
         self.response = ResponseReader()
 
-    async def receive(self) -> None:
+    async def send(self, data: bytes, end: float) -> None:
+        self.tcp.end = end
+        try:
+            await self.stream.send(data)
+        except Expired:
+            raise TimeoutError from None
+
+    async def receive(self, end: float) -> None:
+        self.tcp.end = end
         try:
             data = await self.stream.receive(PIECE_BYTES)
+        except Expired:
+            raise TimeoutError from None
         except anyio.EndOfStream:
             data = b""
         except _DISCONNECTS as error:
@@ -177,7 +194,7 @@ class _Connections:
         for expired in self._idle.take_expired():
             await self._close(expired)
         while connection := self._idle.take(endpoint, is_reserved):
-            if not is_stale(connection.socket.fileno()):
+            if not connection.tcp.is_stale:
                 return connection
             await self._close(connection)
         return None
@@ -243,13 +260,13 @@ class AsyncPools:
 
     async def get(self) -> _Connections:
         loop, name = asyncio.get_running_loop(), f"_holdfast_connections_{os.getpid()}"
-        if not hasattr(loop, name):
-            setattr(loop, name, WeakKeyDictionary())
-        by_client: WeakKeyDictionary[AsyncPools, _Connections] = getattr(loop, name)
-        if self not in by_client:
-            by_client[self] = _Connections(self._trust, self._failed)
-            await anext(by_client[self].closer)
-        return by_client[self]
+        by_client: WeakKeyDictionary[AsyncPools, _Connections] | None = getattr(loop, name, None)
+        if by_client is None:
+            setattr(loop, name, by_client := WeakKeyDictionary())
+        if (connections := by_client.get(self)) is None:
+            connections = by_client[self] = _Connections(self._trust, self._failed)
+            await anext(connections.closer)
+        return connections
 
 
 async def prepare_token(call: "Call") -> None:
@@ -279,16 +296,18 @@ class AsyncTurn:
         if self._queue is not None:
             return
         queue = (await call.cluster.async_pools.get()).queues[name]
-        if must_wait := queue.places.locked():
-            queue.last_end = call.end
+        if not queue.places.locked():
+            await queue.places.acquire()
+            self._queue = queue
+            return
+        queue.last_end = call.end
         try:
-            async with until(call.end if must_wait else math.inf):
+            async with until(call.end):
                 await queue.places.acquire()
         except TimeoutError:
             raise call.give_up_queued() from None
         self._queue = queue
-        if must_wait:
-            call.note_turn(queue.last_end)
+        call.note_turn(queue.last_end)
 
     def leave(self) -> None:
         queue, self._queue = self._queue, None
@@ -307,16 +326,17 @@ class AsyncExchange:
         self.may_be_sent = False
 
     async def _take_connection(
-        self, endpoint: Endpoint, waiter: _Waiter, end: float
+        self, endpoint: Endpoint, waiter: _Waiter, limits: TimeLimits
     ) -> _Connection:
         self._connections = await self._pools.get()
         self._connection = await self._connections.take(endpoint, self._is_reserved)
         if self._connection is None:
             with waiter:
-                async with waiter.until(end):
+                async with waiter.until(limits.next_end()):
                     self._connection = await self._connections.connect(endpoint)
                     if endpoint.scheme == "https":
                         await self._connections.start_tls(self._connection)
+        waiter.tcp = self._connection.tcp
         return self._connection
 
     async def send(
@@ -330,23 +350,22 @@ class AsyncExchange:
         pieces = request.pieces(endpoint, authorization)
         self._is_reserved = request.is_reserved
         self._waiter = waiter = _Waiter(witness)
-        connection = await self._take_connection(endpoint, waiter, limits.next_end())
+        connection = await self._take_connection(endpoint, waiter, limits)
         response = connection.response
         response.expect(request)
         self.may_be_sent = True
         try:
             for piece in pieces:
                 with waiter:
-                    async with waiter.until(limits.end_after_sending()):
-                        await connection.stream.send(piece)
+                    await connection.send(piece, limits.end_after_sending())
         except (*_DISCONNECTS, ssl.SSLError):
             # Ignore the error and read on: the server may have responded before it disconnected.
             response.keeps_alive = False
         for end in limits.ends_of_wait():
-            with suppress(TimeoutError), waiter:
-                async with waiter.until(end):
-                    while not response.status:
-                        await connection.receive()
+            with suppress(TimeoutError):
+                while not response.status:
+                    with waiter:
+                        await connection.receive(end)
                 if witness is not None:
                     witness.note_head(response.status, response.headers, authorization)
                 return response.status, response.headers
@@ -357,10 +376,10 @@ class AsyncExchange:
         assert self._connection is not None and self._waiter is not None
         response = self._connection.response
         if response.needs_data:
-            with self._waiter:
-                async with self._waiter.until(limits.next_end()):
-                    while response.needs_data:
-                        await self._connection.receive()
+            end = limits.next_end()
+            while response.needs_data:
+                with self._waiter:
+                    await self._connection.receive(end)
         return response.take()
 
     def avoid_address(self) -> None:

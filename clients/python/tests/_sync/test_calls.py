@@ -2,6 +2,7 @@
 """What conformance.json cannot say: arguments, tokens, TLS, and real sockets."""
 
 import math
+import os
 import pickle
 import random
 import time
@@ -13,7 +14,7 @@ from uuid import UUID
 
 import pytest
 
-from cluster import Cluster, take_port
+from cluster import Cluster, frozen, take_port
 from fake import ok, problem
 from holdfast_client import (
     UNSET,
@@ -190,6 +191,17 @@ def test_rule_12_a_ca_is_trusted_by_its_client_alone():
         for other in (None, cluster.cli("tls", "ca", cluster.directory / "other.pem")):
             with pytest.raises(Unavailable, match="no certificate can be verified"):
                 cluster.client(ca=other).as_sync().items.put("k", 1, deadline_ms=math.inf)
+
+
+def test_rule_2_silence_over_tls_is_a_timeout():
+    with Cluster(size=1, secure=True) as cluster:
+        hf = cluster.client().as_sync()
+        hf.items.put("k", value := bytes(range(256)) * 4096)
+        assert (hf.items.get("k")).value == value
+        with frozen(node := cluster.nodes[0]):
+            os.waitpid(node.process.pid, os.WUNTRACED)
+            with pytest.raises(Unavailable, match="no response in time"):
+                hf.items.get("k", deadline_ms=100)
 
 
 def test_rule_13_a_token_function_is_asked_before_each_attempt_and_once_for_a_fresh_one(fake):

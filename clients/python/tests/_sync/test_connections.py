@@ -1,12 +1,13 @@
 # Generated from ../_async by scripts/make_sync.py. Do not edit.
 """The forms of HTTP that proxies send, and when a connection is used again. On real sockets."""
 
+import itertools
 import socket
 
 import pytest
 
 from cluster import PATIENCE_S, until
-from holdfast_client import Holdfast, _attempts, _idle
+from holdfast_client import Holdfast, Unavailable, _attempts, _idle
 from holdfast_client._response import LONGEST_HEAD, ResponseReader
 from servers import scripted
 
@@ -106,6 +107,22 @@ def test_no_request_is_sent_on_a_connection_that_the_server_has_closed(caplog):
         until(lambda: connection.fileno() < 0)  # No event loop runs meanwhile.
         assert get(hf) == "next"
     assert caplog.text == ""
+
+
+def test_what_arrives_on_an_idle_connection_is_not_the_next_response(caplog):
+    with scripted(NEXT, NEXT, NEXT) as (url, requests):
+        hf = Holdfast(url)
+        get(hf)
+        requests[0][0].connection.sendall(HEAD + b"no")
+        get(Holdfast(url))  # An event loop reads those bytes meanwhile.
+        assert get(hf) == "next"
+    assert (connections_of(requests), caplog.text) == (3, "")
+
+
+def test_a_body_that_never_pauses_ends_at_the_deadline():
+    endless = itertools.chain([CHUNKED], itertools.repeat(b"1\r\na\r\n" * 10_000))
+    with scripted(endless) as (url, _), pytest.raises(Unavailable, match="no response in time"):
+        get(Holdfast(url), deadline_ms=100)
 
 
 @pytest.mark.parametrize("limit", ["LONGEST_IDLE_MS", "MOST_IDLE"])
