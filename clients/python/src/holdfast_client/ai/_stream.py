@@ -9,9 +9,11 @@ from starlette.responses import StreamingResponse
 from starlette.types import Receive, Scope, Send
 
 from .._errors import logger
+from .._io_async import sleep_until
 from .._operation import encode
 from .._rows import Draft, Event, Open, Rewind, TaskChange
 from .._silence import SHORTEST_HEARTBEAT_MS
+from .._time import has_passed, now
 from ._chat import Chat
 from ._errors import public_error_of
 from ._owned_chat import has_ended
@@ -44,19 +46,21 @@ class AnswerStream(StreamingResponse):
         self._chat = chat
         self._after_seq = after_seq
         self._waiting = asyncio.Queue[bytes](MOST_WAITING)  # An empty piece is the end.
+        self._sent_at = now()
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         # FastAPI keeps a route's dependencies until the response ends. A few open answers would
         # hold all connections of the database pool that the application's sign-in uses.
         if isinstance(dependencies := scope.get("fastapi_inner_astack"), AsyncExitStack):
             await dependencies.aclose()
-        reading = asyncio.create_task(self._read())
+        reading, beating = asyncio.create_task(self._read()), asyncio.create_task(self._beat())
         try:
             with suppress(ClientDisconnect):  # The page has left.
                 await super().__call__(scope, receive, send)
         finally:
             # Without waiting: inside a middleware's cancelled scope, each `await` raises again.
             reading.cancel()
+            beating.cancel()
 
     async def _read(self) -> None:
         try:
@@ -90,8 +94,14 @@ class AnswerStream(StreamingResponse):
         piece = b":heartbeat %d\n\n" % SHORTEST_HEARTBEAT_MS
         while piece:
             yield piece
-            try:
-                async with asyncio.timeout(SHORTEST_HEARTBEAT_MS / 1000):
-                    piece = await self._waiting.get()
-            except TimeoutError:
-                piece = b":\n\n"
+            self._sent_at = now()
+            piece = await self._waiting.get()
+
+    async def _beat(self) -> None:
+        """Sends a heartbeat after each silence. A timeout around each frame would cost more."""
+        while True:
+            await sleep_until(self._sent_at + SHORTEST_HEARTBEAT_MS)
+            if has_passed(self._sent_at + SHORTEST_HEARTBEAT_MS):
+                if self._waiting.empty():
+                    self._waiting.put_nowait(b":\n\n")
+                self._sent_at = now()
