@@ -301,6 +301,8 @@ class Call(Attempts):
     def _with_consistency(self, target: str) -> str:
         consistency = given(self._options, "consistency", self.cluster.consistency)
         min_revision = given(self._options, "min_revision")
+        if consistency == "linearizable" and min_revision is None:
+            return target
         if not re.match(
             r"/v1/(namespaces|tokens|issuers|snapshot)(?!.*[?&](consistency|min_revision)=)", target
         ):

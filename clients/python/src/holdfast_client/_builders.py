@@ -90,12 +90,19 @@ def schedule_path(id: str) -> str:
 def item_path(key: str) -> str:
     check.key(key, "key")
     # Escape repeated slashes: proxies would merge them, and so change the key.
-    return re.sub("(?<=/)/", "%2F", f"items/{quote(key)}")
+    path = f"items/{quote(key)}"
+    return re.sub("(?<=/)/", "%2F", path) if "//" in path else path
 
 
 def get(path: str, options: Options) -> Operation:
     check.keywords(options, check.READ)
     return read(path)
+
+
+def get_item(key: str, options: Options) -> Operation:
+    path = item_path(key)
+    check.keywords(options, check.READ)
+    return Operation("GET", path, "read", item_key=key)
 
 
 def plain(method: str, path: str, options: Options, *shapes: Shape) -> Operation:

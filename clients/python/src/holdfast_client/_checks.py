@@ -28,7 +28,9 @@ def rule(is_valid: Callable[[Any], object], expected: str) -> Rule:
 
 
 def _is_text(value: Any, most_bytes: float = math.inf) -> bool:
-    is_whole = isinstance(value, str) and not re.search(r"[\ud800-\udfff]", value)
+    is_whole = isinstance(value, str) and (
+        value.isascii() or not re.search(r"[\ud800-\udfff]", value)
+    )
     return is_whole and len(value.encode()) <= most_bytes
 
 
@@ -155,8 +157,9 @@ label = rule(
     lambda value: _is_text(value, 128) and re.fullmatch(r"[^\0-\x1f\x7f-\x9f]+", value),
     "a string of 1 to 128 bytes without control characters",
 )
+_find_unsafe = re.compile(r"\0|(^|/)\.\.?(/|\Z)").search
 key = rule(
-    lambda value: _is_text(value, 384) and value and not re.search(r"\0|(^|/)\.\.?(/|\Z)", value),
+    lambda value: _is_text(value, 384) and value and not _find_unsafe(value),
     'a string of 1 to 384 bytes without NUL, and without the segments "." and ".."',
 )
 time = rule(
@@ -199,7 +202,9 @@ SESSION_CONDITIONS: Shape = {**CONDITIONS, "session_epoch": integer()}
 
 
 def keywords(given: Mapping[str, Any], *shapes: Shape, required: Collection[str] = ()) -> None:
-    fields({name: each for shape in shapes for name, each in shape.items()}, required)(given, "")
+    if given or required:
+        shape = {name: each for shape in shapes for name, each in shape.items()}
+        fields(shape, required)(given, "")
 
 
 def filters(given: Mapping[str, Any], *shapes: Shape) -> None:

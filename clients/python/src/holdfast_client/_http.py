@@ -2,7 +2,7 @@
 
 import math
 import ssl
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from itertools import chain
 
@@ -21,7 +21,7 @@ class ProtocolError(ConnectionError):
     """A message is incomplete, or is not valid HTTP."""
 
 
-@dataclass(frozen=True)
+@dataclass(slots=True)
 class TimeLimits:
     """A request times out after `silence_ms` without progress, or at its call's deadline."""
 
@@ -53,7 +53,7 @@ class TimeLimits:
             yield (end := later)
 
 
-@dataclass(frozen=True)
+@dataclass(slots=True)
 class Request:
     method: str
     target: str
@@ -76,11 +76,13 @@ class Request:
             raise ProtocolError("a request header contains a control character")
         return ("\r\n".join(lines) + "\r\n\r\n").encode()
 
-    def pieces(self, endpoint: Endpoint, authorization: str | None) -> Iterator[bytes]:
+    def pieces(self, endpoint: Endpoint, authorization: str | None) -> Iterable[bytes]:
         """Splits the request into chunks to send. A small request is one chunk, to save packets."""
-        body = self.body or b""
+        head, body = self._head(endpoint, authorization), self.body or b""
+        if len(body) <= PIECE_BYTES:
+            return [head + body]
         rest = (body[at : at + PIECE_BYTES] for at in range(PIECE_BYTES, len(body), PIECE_BYTES))
-        return chain([self._head(endpoint, authorization) + body[:PIECE_BYTES]], rest)
+        return chain([head + body[:PIECE_BYTES]], rest)
 
 
 def is_untrusted(error: BaseException | None) -> bool:

@@ -65,6 +65,8 @@ class Idle[Connection]:
     def take_expired(self) -> Iterator[Connection]:
         limit = now() - LONGEST_IDLE_MS
         for queue in list(self._queues.values()):
-            with suppress(IndexError):  # Another thread has emptied the queue.
+            try:
                 while queue and queue[0][0] <= limit:
                     yield queue.popleft()[1]
+            except IndexError:  # Another thread has emptied the queue.
+                continue

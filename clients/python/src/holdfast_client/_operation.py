@@ -2,6 +2,7 @@
 
 import base64
 import json
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
@@ -16,7 +17,7 @@ Options = Mapping[str, Any]
 QueueName = Literal["calls", "locks"]
 
 
-@dataclass(frozen=True)
+@dataclass(slots=True)  # Not frozen, which takes several times as long to create.
 class Operation:
     method: str
     path: str
@@ -65,13 +66,20 @@ def encode(value: Any) -> bytes:
     return _ENCODER.encode(value).encode("utf-8", "backslashreplace")
 
 
-def with_query(path: str, query: Options) -> str:
-    def text_of(value: Any) -> str:
-        text = value if isinstance(value, str) else json.dumps(value)
-        return quote(text.encode(), safe="")
+_is_plain = re.compile(r"[\w.~/-]*", re.ASCII).fullmatch
 
+
+def _quoted(value: Any) -> str:
+    if type(value) is int:
+        return str(value)
+    text = value if isinstance(value, str) else json.dumps(value)
+    # Most texts need no more than this, and quote() handles one byte at a time.
+    return text.replace("/", "%2F") if _is_plain(text) else quote(text.encode(), safe="")
+
+
+def with_query(path: str, query: Options) -> str:
     pairs = [
-        f"{text_of(name)}={text_of(value)}"
+        f"{_quoted(name)}={_quoted(value)}"
         for name, value in query.items()
         if value is not None and value is not UNSET
     ]

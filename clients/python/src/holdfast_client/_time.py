@@ -12,7 +12,7 @@ random = SystemRandom().random
 
 
 def now() -> float:
-    return round(monotonic() * 1000, 3)
+    return round(monotonic() * 1_000_000) / 1000  # round(x, 3) takes several times as long.
 
 
 def has_passed(time: float) -> bool:

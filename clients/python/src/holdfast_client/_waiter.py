@@ -29,9 +29,6 @@ class Waiter(ABC):
         if witness is not None:
             witness.add(self)
 
-    def __enter__(self) -> None:
-        self.check()
-
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         if error is None or isinstance(error, OSError):  # A cancellation takes precedence.
             self.check()
@@ -39,6 +36,8 @@ class Waiter(ABC):
     def check(self) -> None:
         if self.is_abandoned:
             raise Abandoned("another node reports that this one is silent") from None
+
+    __enter__ = check
 
     @abstractmethod
     def abandon(self) -> None:

@@ -24,6 +24,8 @@ SEARCH = {
     "skip_invalid": check.boolean,
 }
 
+_find_number = re.compile(r"\d+").search
+
 
 class AsyncItems:
     """The key-value store. A value is JSON or bytes."""
@@ -32,13 +34,13 @@ class AsyncItems:
         self._scope = scope
 
     async def get(self, key: str, **options: Unpack[opt.ReadOptions]) -> Item | None:
-        operation = replace(build.get(build.item_path(key), options), item_key=key)
+        operation = build.get_item(key, options)
         if (reply := await call_unless_absent(self._scope, operation, options)) is None:
             return None
         if isinstance(reply, ItemsReply):
             return next((load(Item, row) for row in reply.body["items"]), None)
         # Extract only the digits: a proxy may change the ETag "8" to W/"8" or "8-gzip".
-        tag = re.search(r"\d+", reply.headers.get("etag", ""))
+        tag = _find_number(reply.headers.get("etag", ""))
         # An empty value is sent without a Content-Type.
         value = reply.body if "content-type" in reply.headers else b""
         expires_at = reply.headers.get("holdfast-expires-at")
