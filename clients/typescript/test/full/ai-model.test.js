@@ -7,7 +7,7 @@
 //
 // A seed fixes the choices, but not the timing. HOLDFAST_TEST_SEED runs one; HOLDFAST_TEST_ROUNDS=10 runs 1000.
 import assert from 'node:assert/strict'
-import { createHash, randomInt } from 'node:crypto'
+import { randomInt } from 'node:crypto'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 
@@ -17,6 +17,7 @@ import { answerWith, chatHandler } from 'holdfast-client/ai'
 import { Page, plain, textOf } from '../lib/ai-chat.js'
 import { answer, calls, httpError, overloaded, text, toolOf } from '../lib/ai-model.js'
 import { Cluster, rounds, until } from '../lib/cluster.js'
+import { picker } from '../lib/picker.js'
 
 const ACTIONS_PER_SEED = 14
 /** The tools that the model calls in each step of an answer. */
@@ -33,13 +34,6 @@ const EXPECTED_ERROR = /^(the answer failed|response lost|the chat has changed|t
 
 const cluster = await Cluster.start({ size: 1 })
 const hf = cluster.client({ onError() {} })
-
-/** Returns a function that picks an element of an array. */
-function picker(seed) {
-  let count = 0
-  return (choices) =>
-    choices[createHash('sha256').update(`${seed} ${count++}`).digest().readUInt32BE() % choices.length]
-}
 
 /** Every question, text and tool output is a unique word. */
 const wordsIn = (value) => JSON.stringify(value).match(/<\d+>/g) ?? []
