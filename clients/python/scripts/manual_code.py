@@ -12,6 +12,11 @@ from pathlib import Path
 PACKAGE = Path(__file__).resolve().parents[1]
 CLIENT = "from holdfast_client import Holdfast\n\nhf = Holdfast()\n"
 AGENT = "from agents import Agent\n\nagent = Agent('a')\n"
+RECIPES = """
+async def user_of(request: object) -> str | None: return None
+async def plan_of(user_id: str) -> str: return "free"
+async def title_for(question: str) -> str: return question
+"""
 
 
 def blocks_of(page: str) -> list[str]:
@@ -24,6 +29,8 @@ def programs() -> Iterator[tuple[str, str]]:
     for name in "langgraph", "pydantic-ai", "steps":
         yield name, "\n".join(blocks_of(f"docs/{name}.md"))
     yield "openai-agents", AGENT + "\n".join(blocks_of("docs/openai-agents.md"))
+    recipes = "\n".join(blocks_of("../../docs/chat-recipes.md"))
+    yield "recipes", RECIPES + re.sub(r"(?m)^from (chats|login|model) import .*", "", recipes)
     # Each block of these pages is a program.
     for name in "chat", "opentelemetry":
         for number, code in enumerate(blocks_of(f"docs/{name}.md")):

@@ -71,7 +71,7 @@ export function browserOf(send, { cookie = '', headers = {} } = {}) {
     cookie = response.headers.get('set-cookie')?.split(';')[0] ?? cookie
     const text = await response.text()
     browser.received.push(text)
-    return response.headers.get('content-type')?.includes('json') ? JSON.parse(text) : text
+    return status !== 204 && response.headers.get('content-type')?.includes('json') ? JSON.parse(text) : text
   }
   return Object.assign(browser, { received: [] })
 }
