@@ -370,12 +370,11 @@ static bool turn_until_the_end(struct api_fixture *f, struct reply *reply)
 }
 
 /* The stream of @user's session, once it is open. */
-static struct reply *follow(struct api_fixture *f, const char *user)
+static struct reply *open_stream(struct api_fixture *f, const char *user)
 {
     struct reply *reply;
     char headers[2200];
 
-    expect(f, user, "PUT", NS "/sessions/a", "{}", 201, NULL);
     (void)snprintf(headers, sizeof headers, "%sAccept: text/event-stream\r\n", by(user));
     f->thread.rights_wait_ms = 1;
     reply = api_start(f, "GET", NS "/sessions/a/events", headers, slice_of(NULL, 0));
@@ -383,6 +382,12 @@ static struct reply *follow(struct api_fixture *f, const char *user)
     assert_int_equal(reply->status, 200);
     assert_non_null(reply->source);
     return reply;
+}
+
+static struct reply *follow(struct api_fixture *f, const char *user)
+{
+    expect(f, user, "PUT", NS "/sessions/a", "{}", 201, NULL);
+    return open_stream(f, user);
 }
 
 /* Append all that the stream has now to @frames, and return them as text. */
@@ -411,14 +416,18 @@ static void a_reused_session_id_does_not_lead_to_earlier_tasks(void **state)
               "{\"tasks\":[{\"id\":\"old1\",\"agent_id\":\"w\",\"session_id\":\"a\"},"
               "{\"id\":\"old2\",\"agent_id\":\"w\",\"session_id\":\"a\",\"user_id\":\"bob\"}]}");
     fake_node_pass(f->node, 1000);
-    reply = follow(f, "ann");
+    as_server(f, "PUT", NS "/sessions/a", "{}");
+    as_server(f, "POST", NS "/tasks",
+              "{\"tasks\":[{\"id\":\"old3\",\"agent_id\":\"w\",\"session_id\":\"a\","
+              "\"user_id\":\"bob\"}]}");
+    as_server(f, "PATCH", NS "/sessions/a", "{\"user_id\":\"ann\"}");
+    reply = open_stream(f, "ann");
     assert_true(api_read(reply, 4096, &frames));
     as_server(f, "POST", NS "/tasks/old1/cancel", NULL);
-    as_server(
-        f, "POST", NS "/tasks",
-        "{\"tasks\":[{\"id\":\"old3\",\"agent_id\":\"w\",\"session_id\":\"a\",\"user_id\":\"bob\"},"
-        "{\"id\":\"new1\",\"agent_id\":\"w\",\"session_id\":\"a\"},"
-        "{\"id\":\"new2\",\"agent_id\":\"w\",\"session_id\":\"a\",\"user_id\":\"ann\"}]}");
+    as_server(f, "POST", NS "/tasks/old3/cancel", NULL);
+    as_server(f, "POST", NS "/tasks",
+              "{\"tasks\":[{\"id\":\"new1\",\"agent_id\":\"w\",\"session_id\":\"a\"},"
+              "{\"id\":\"new2\",\"agent_id\":\"w\",\"session_id\":\"a\",\"user_id\":\"ann\"}]}");
 
     assert_non_null(strstr(read_frames(f, reply, &frames, "new2"), "new1"));
     assert_null(strstr((const char *)frames.data, "old"));
@@ -448,12 +457,13 @@ static void unfinished_tasks_of_others_are_not_sent(void **state)
     as_server(f, "POST", NS "/tasks",
               "{\"tasks\":[{\"id\":\"other1\",\"agent_id\":\"w\",\"session_id\":\"a\"}]}");
     fake_node_pass(f->node, 1000);
-    expect(f, "ann", "PUT", NS "/sessions/a", "{}", 201, NULL);
+    as_server(f, "PUT", NS "/sessions/a", "{}");
     as_server(f, "POST", NS "/tasks",
               "{\"tasks\":[{\"id\":\"mine1\",\"agent_id\":\"w\",\"session_id\":\"a\"},"
               "{\"id\":\"other2\",\"agent_id\":\"w\",\"session_id\":\"a\",\"user_id\":\"bob\"},"
               "{\"id\":\"mine2\",\"agent_id\":\"w\",\"session_id\":\"a\",\"user_id\":\"ann\"},"
               "{\"id\":\"other3\",\"agent_id\":\"w\",\"session_id\":\"a\",\"user_id\":\"bob\"}]}");
+    as_server(f, "PATCH", NS "/sessions/a", "{\"user_id\":\"ann\"}");
     as_server(f, "POST", NS "/tasks/mine2/cancel", NULL);
     reply = follow_unfinished(f, "ann");
 
