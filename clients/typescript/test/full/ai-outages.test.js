@@ -10,6 +10,7 @@ import { createOpenAI } from '@ai-sdk/openai'
 import * as ai from 'ai'
 import * as integration from 'holdfast-client/ai'
 
+import { chunksOf } from '../../dist/esm/ai/turn.js'
 import { Page, serve, textOf } from '../lib/ai-chat.js'
 import { calls, modelOf, text, toolOf } from '../lib/ai-model.js'
 import { Cluster, until } from '../lib/cluster.js'
@@ -185,4 +186,23 @@ describe('outages', { concurrency: 12 }, () => {
     await Promise.all(sent)
     for (const { notices } of [patient, stopping, reloaded]) assert.deepEqual(notices, [true, false])
   })
+})
+
+test('a page keeps the answer so far through short tries of a waiting task, and follows one that goes on', async () => {
+  const draft = (id, ...parts) => ({ type: 'draft', id, from: 0, parts })
+  const start = { type: 'start', messageId: 't' }
+  const call = { type: 'tool-input-available', toolCallId: 'c', toolName: 'pay', input: {} }
+  const waits = { type: 'task', task: { id: 't', status: 'queued', error: { type: 'outage' } } }
+  const sent = []
+  async function* frames() {
+    const tries = ['second', 'third'].flatMap((id) => [waits, draft(id, start, call), draft(id)])
+    for (const frame of [draft('first', start, call), draft('first'), ...tries, waits, draft('lasting', start)]) {
+      sent.push(frame.id)
+      yield frame
+    }
+    await new Promise(() => {})
+  }
+  const chunks = chunksOf({ task_id: 't', after_seq: 0 }, false, frames(), undefined, [], () => {})
+  const results = [await chunks.next(), await chunks.next(), await chunks.next()].map(({ value }) => value)
+  assert.deepEqual([results, sent.at(-1)], [[start, call, { type: 'obsolete' }], 'lasting'])
 })
