@@ -179,6 +179,29 @@ async def test_rule_23_effects_and_complete_are_one_transaction_without_a_deadli
     ]
 
 
+async def test_rule_18_a_task_s_draft_is_sent_again_after_four_idle_minutes_until_its_end(fake):
+    w = await start(fake, "t")
+    sent = []
+
+    def answer(request):
+        if "drafts" in request.line:
+            sent.append([request.body["from"], *request.body["parts"]])
+        wait_ms = 2000 if "poll" in request.line else 0
+        request.answer(ok({"tasks": [], "stop": {}}) | {"wait_ms": wait_ms})
+
+    fake.on_request = answer
+    draft = w.tasks[0].draft()
+    for part, pause_ms in ("a", 60_000), ("b", 239_000):
+        draft.add(part)
+        await fake.tick(pause_ms)
+    assert len(sent) == 2
+    await fake.tick(22_000)
+    assert sent[2:] == [[0, "a", "b"]]
+    w.ends[0].set_result(None)
+    await fake.tick(300_000)
+    assert len(sent) == 3
+
+
 @pytest.mark.parametrize("refusal", [FENCED, problem(413, "too-large")])
 async def test_rule_23_after_a_refusal_the_task_is_held_until_a_fail_gets_409(fake, refusal):
     w = await start(fake, "t")

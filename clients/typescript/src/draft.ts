@@ -4,11 +4,14 @@ import type { Cluster, Scope } from './cluster.js'
 import { DraftSender, type DraftSource } from './draft-sender.js'
 import { Fenced, HoldfastError, isUnserved } from './errors.js'
 import { repeatable, write, type Operation } from './operation.js'
-import { now } from './time.js'
+import { after, now } from './time.js'
 
 export interface DraftOptions {
   session_epoch?: number
 }
+
+// Nodes drop a draft five minutes after its last part.
+const RENEWAL_MS = 4 * 60_000
 
 const checkOptions = is.object({ session_epoch: is.integer() })
 
@@ -30,6 +33,8 @@ class Upload implements DraftSource {
   #isEnqueued = false
   #hasOnlyStrings = true
   #unavailable_since: number | undefined
+  #sent_at = now()
+  #stopRenewal: (() => void) | undefined
 
   constructor({ cluster, fence }: Scope, sessionPath: string, id: string, options: DraftOptions) {
     const [task_id, epoch] = fence?.split('=') ?? []
@@ -54,7 +59,24 @@ class Upload implements DraftSource {
     this.#enqueue()
   }
 
+  /** Sends all parts again whenever the draft has been idle for long, until it is stopped. */
+  renew(): void {
+    if (this.state !== 'open') return
+    if (now() - this.#sent_at >= RENEWAL_MS) {
+      this.#sent_at = now()
+      if (!this.#isEnqueued) this.#from = 0
+      this.#enqueue()
+    }
+    this.#stopRenewal = after(this.#sent_at + RENEWAL_MS - now(), () => this.renew())
+  }
+
+  stop(): void {
+    this.#stopRenewal?.()
+    if (this.state === 'open') this.state = 'stopped'
+  }
+
   end(): void {
+    this.#stopRenewal?.()
     this.state = this.#sent === undefined ? 'stopped' : 'ending'
     this.#enqueue()
   }
@@ -66,6 +88,7 @@ class Upload implements DraftSource {
   encode(): string {
     if (this.state === 'ending') this.#parts.length = this.#from = 0
     this.#sent = this.#parts.length
+    this.#sent_at = now()
     const parts = this.#parts.slice(this.#from)
     // One call for the whole list is much faster than one for each part.
     const list = this.#hasOnlyStrings
@@ -127,6 +150,9 @@ const uploads = new WeakMap<object, Upload>()
 /** Whether the draft has parts that it will still send, or that no node has acknowledged yet. */
 export const isSending = (draft: Draft): boolean => uploads.get(draft)?.isWanted() ?? false
 
+/** Keeps the nodes from dropping the draft while it gets no parts. The caller must stop or end it. */
+export const keepAlive = (draft: Draft<never>): void => uploads.get(draft)?.renew()
+
 /** Shows the parts of an event to those who follow the session. It never makes its caller wait or fail. */
 export class Draft<Part = unknown> {
   /** Give the event this id, so that it replaces the draft. */
@@ -153,7 +179,7 @@ export class Draft<Part = unknown> {
 
   /** Sends nothing more. Call it before the event is appended; a worker does that for the drafts of its task. */
   stop(): void {
-    if (this.#upload.state === 'open') this.#upload.state = 'stopped'
+    this.#upload.stop()
   }
 
   /** Stops the draft, and removes it from those who follow the session. For a draft that no event will replace. */

@@ -8,7 +8,7 @@ import type { ChildOutcome, NewChild } from './children.js'
 import type { Client } from './client.js'
 import type { Cluster, Scope } from './cluster.js'
 import type { Completions } from './completions.js'
-import { Draft, type DraftOptions } from './draft.js'
+import { Draft, keepAlive, type DraftOptions } from './draft.js'
 import { Fenced, HoldfastError, InvalidArgument, isInvalidRequest, isNeverStored } from './errors.js'
 import { runInside } from './hooks.js'
 import { repeatable, write, type Operation } from './operation.js'
@@ -331,6 +331,7 @@ export class Run {
     const draft = new Draft<Part>(this.#scope(), pathOf('sessions', session_id), options)
     if (this.#isAbandoned || this.state === 'ending') draft.stop()
     else this.#drafts.push(draft as Draft<never>)
+    keepAlive(draft as Draft<never>)
     return draft
   }
 

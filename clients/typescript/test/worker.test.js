@@ -235,6 +235,27 @@ test('rule 23: effects and complete are one transaction, which has one key and n
   ])
 })
 
+test("rule 18: a task's draft is sent again after four idle minutes, until the attempt ends", async (t) => {
+  const { fake, run, task } = await startWithTask(t)
+  const sent = []
+  fake.onRequest = ({ line, body, answer }) => {
+    if (/drafts/.test(line)) sent.push([body.from, ...body.parts])
+    answer({ status: 200, json: { tasks: [], stop: {} }, wait_ms: POLL.test(line) ? 2000 : 0 })
+  }
+  const draft = task.draft()
+  for (const [part, pause_ms] of Object.entries({ a: 60_000, b: 239_000 })) {
+    draft.add(part)
+    await fake.tick(pause_ms)
+  }
+  assert.equal(sent.length, 2)
+  await fake.tick(2000)
+  assert.deepEqual(sent.at(-1), [0, 'a', 'b'])
+  await fake.tick(240_000)
+  run.finish()
+  await fake.tick(300_000)
+  assert.equal(sent.length, 4)
+})
+
 test('rule 23: a discarded effect is not sent', async (t) => {
   const { fake, run, task } = await startWithTask(t)
   const [first, last] = ['a', 'b'].map((key) => task.effects.items.put(key, 1))

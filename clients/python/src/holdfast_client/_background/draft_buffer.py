@@ -31,6 +31,8 @@ class DraftBuffer:
         self.confirmed = 0
         """How many parts the nodes have acknowledged."""
         self.backoff: Backoff | None = None
+        self.is_kept_alive = False
+        """Whether the sender keeps the nodes from dropping the draft while it gets no parts."""
 
         conditions = {} if session_epoch is None else {"session_epoch": session_epoch}
         self.request = write("POST", f"{session_path}/drafts/{id}", options=conditions)

@@ -16,6 +16,7 @@ from collections import Counter, deque
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any
+from weakref import WeakKeyDictionary
 
 from .._async.call import call
 from .._attempts import RETRIED
@@ -37,6 +38,9 @@ MOST_REQUESTS = 16
 BATCH_DRAFTS = 256
 # The size limit of a batch, without the drafts' ids. Well below the 1 MiB limit of many proxies.
 BATCH_BYTES = 256 << 10
+# Nodes drop a draft five minutes after its last part, so a task's idle draft is sent again.
+RENEWAL_MS = 4 * 60_000
+RENEWAL_CHECK_S = 20
 
 
 def sender_of(cluster: Cluster) -> "DraftSender":
@@ -59,6 +63,9 @@ class DraftSender:
         # The requests that count toward the total limit: those without a slow token or a retry.
         self._active: set[object] = set()
         self._batches_from = -math.inf
+        # For the drafts that are kept alive. They share one timer, so a stop need not cancel it.
+        self._sent_at = WeakKeyDictionary[DraftBuffer, float]()
+        self._is_renewing = False
 
     def begin(self, draft: DraftBuffer) -> None:
         self._beginning.append(draft)
@@ -266,9 +273,28 @@ class DraftSender:
         stopped, only its end request can remain to be sent.
         """
         draft = update.draft
+        if draft.is_kept_alive:
+            self._sent_at[draft] = now()
+            self._renew_later()
         with draft.mutex:
             if update.count == 0:
                 draft.needs_end = False
             draft.is_scheduled = draft.needs_end if draft.is_stopped else len(draft.parts) > covered
             if draft.is_scheduled:
                 self.schedule(draft)
+
+    def _renew_later(self) -> None:
+        if self._sent_at and not self._is_renewing:
+            self._is_renewing = True
+            thread.get_loop().call_later(RENEWAL_CHECK_S, self._renew_idle_drafts)
+
+    def _renew_idle_drafts(self) -> None:
+        for draft, sent_at in self._sent_at.copy().items():
+            with draft.mutex:
+                if draft.is_stopped:
+                    del self._sent_at[draft]
+                elif now() - sent_at >= RENEWAL_MS and not draft.is_scheduled:
+                    draft.confirmed, draft.is_scheduled = 0, True
+                    self.schedule(draft)
+        self._is_renewing = False
+        self._renew_later()

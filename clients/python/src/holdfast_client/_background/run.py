@@ -116,6 +116,7 @@ class Run:
         if self.row.session_id is None:
             raise InvalidArgument("task.session_id", "is None, but a draft belongs to a session")
         draft = DraftWriter(self.scope, f"sessions/{self.row.session_id}", session_epoch)
+        draft._buffer.is_kept_alive = True
         self._drafts.append(draft)
         if self.is_abandoned or self.has_returned:
             draft.stop()
