@@ -119,6 +119,7 @@ clients_tests = \
 	clients/typescript/test/full/busy-worker.test.js \
 	clients/typescript/test/full/answers.test.js \
 	clients/typescript/test/full/chat-endings.test.js \
+	clients/typescript/test/full/chat-recipes.test.js \
 	clients/typescript/test/full/chat-routes.test.js \
 	clients/typescript/test/full/chat-search.test.js \
 	clients/typescript/test/full/children.test.js \
@@ -150,6 +151,7 @@ clients_tests = \
 	clients/typescript/test/full/openai-agents-runs.test.js \
 	clients/typescript/test/full/openai-agents.test.js \
 	clients/typescript/test/full/owners.test.js \
+	clients/typescript/test/full/random-chats.test.js \
 	clients/typescript/test/full/recipes.test.js \
 	clients/typescript/test/full/sleep.test.js \
 	clients/typescript/test/full/step-counts.test.js \

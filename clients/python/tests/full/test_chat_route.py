@@ -17,6 +17,7 @@ from starlette.responses import Response
 from cluster import PATIENCE_S
 from holdfast_client import AsyncHoldfast, InvalidArgument
 from holdfast_client.ai import ChatRefused, ServerChat, chat_response
+from holdfast_client.ai._stream import AnswerStream
 from relay import Relay
 
 OWNERS = {"agent_id": "assistant", "user_id": "ann"}
@@ -323,3 +324,19 @@ def test_only_the_route_imports_starlette_and_it_imports_no_framework(name, unwa
     source = Path(__file__).parents[2] / "src"
     modules = subprocess.check_output([sys.executable, "-Bc", code], cwd=source, text=True)
     assert set(modules.split()).isdisjoint(unwanted.split())
+
+
+async def test_a_stream_has_a_heartbeat_after_each_second_of_silence(fake, monkeypatch):
+    async def follow(stream):
+        for pause_s in 0.6, 2.5:
+            await asyncio.sleep(pause_s)
+            await stream._waiting.put(b"frame")
+
+    async def write(message):
+        if message.get("body"):
+            sent.append((fake.now, message["body"]))
+
+    sent, beat = [], b":\n\n"
+    monkeypatch.setattr(AnswerStream, "_follow", follow)
+    await AnswerStream(None, 0)(scope_of("GET", "", "2.4"), None, write)
+    assert sent[1:] == [(600, b"frame"), (1600, beat), (2600, beat), (3100, b"frame")]
