@@ -57,6 +57,10 @@ export class Play {
     return `${kind}_${++this.#words}_`
   }
 
+  get isReminding() {
+    return this.#reminder !== undefined
+  }
+
   note(...lines) {
     this.transcript.push(...lines)
   }
@@ -142,7 +146,7 @@ export class Play {
   }
 
   async #observe() {
-    const { hold, finishedCalls } = this.#script
+    const { hold } = this.#script
     if (hold) {
       await this.#untilStored(hold)
       this.note(`  held at: ${hold.point}`)
@@ -152,7 +156,7 @@ export class Play {
       this.note(...this.#storedChat().map((line) => `  stored: ${line}`), `  notes: ${notes}`)
       assert(!this.#events.some(({ type }) => type === 'partial_message'), 'a partial message is left')
     }
-    this.note(`  finished: ${finishedCalls}`)
+    this.note(`  finished: ${this.#script.finishedCalls}`)
     for (const [i, { page, isAtRest }] of this.#tabs.entries()) {
       if (!isAtRest) this.note(`  tab ${i} follows`)
       else this.note(...outlineOfChat(page.messages).map((line) => `  tab ${i}: ${line}`), `  error: ${page.error?.message}`)
@@ -200,9 +204,9 @@ export class Play {
   // An action can return a check, which runs when all has come to rest.
 
   #send({ page }) {
-    const isBusy = this.#reminder !== undefined
+    const { isReminding } = this
     void page.sendMessage({ text: this.word('ask') })
-    return () => assert.equal(page.error?.status, isBusy ? 409 : undefined, page.error?.message)
+    return () => assert.equal(page.error?.status, isReminding ? 409 : undefined, page.error?.message)
   }
 
   #questionIn(page) {

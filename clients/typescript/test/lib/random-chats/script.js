@@ -83,7 +83,8 @@ export class Script {
     const words = !hasCalls || pick([true, false, false]) ? [play.word('say'), play.word('say')] : []
     // The frameworks differ in whether they announce a request to the page before the other tools have returned.
     const calls = names.map((name) => this.#newCall(name))
-    if (new Set(names).size === 1 && pick([true, false])) {
+    // A page can load a reminder's partial message, which has an open call beside a finished one only in Python.
+    if (new Set(names).size === 1 && !(play.isReminding && names.length > 1) && pick([true, false])) {
       this.#calls.get(calls.at(-1).id).heldAfter = calls.slice(0, -1).map(({ id }) => id)
     }
     if (this.isPlain) return { words, calls }

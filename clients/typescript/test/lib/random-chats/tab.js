@@ -31,27 +31,27 @@ export class Tab {
   #isOpen = true
   /** The running answer, according to the route's last response. */
   #task_id = null
-  /** From the start of a stream until the transport shows the log. */
-  #isFollowing = false
+  /** The answer of the last stream, until the transport shows the log. */
+  #followed
 
   constructor(id, route, { onToolCall, onError }) {
     this.#route = route
     const connection = { api: 'http://127.0.0.1/chat', fetch: (url, init) => this.#fetch(url, init) }
     const transport = { ...connection, onError: (error) => this.#isOpen && onError(error) }
     this.page = new ObservedPage({ id, transport, sendAutomaticallyWhen, onToolCall })
-    this.page.onShow = () => (this.#isFollowing = false)
+    this.page.onShow = () => (this.#followed = undefined)
     this.sidebar = new HoldfastChats(connection)
   }
 
   /** The tab will do nothing until the user acts. */
   get isAtRest() {
     const isBusy = ['submitted', 'streaming'].includes(this.page.status)
-    return this.requests === 0 && !isBusy && !this.#isFollowing && this.#task_id === null
+    return this.requests === 0 && !isBusy && this.#followed === undefined && this.#task_id === null
   }
 
   /** Whether the tab has received all that the answer has sent before this hold. */
   follows({ task_id, words }) {
-    if (this.requests > 0 || !this.#isFollowing || this.#task_id !== task_id) return false
+    if (this.requests > 0 || this.#followed !== task_id) return false
     const shown = wordsIn(this.page.lastMessage)
     return words.every((word) => shown.includes(word))
   }
@@ -64,7 +64,7 @@ export class Tab {
   async #fetch(url, init) {
     if (!this.#isOpen) return new Response(null, { status: 410 })
     if (url.includes('after_seq')) {
-      this.#isFollowing = true
+      this.#followed = this.#task_id
       return this.#route(new Request(url, init))
     }
     this.requests++
