@@ -148,7 +148,8 @@ class Page:
         return await self.hf.tasks.wait(task_id, wait_ms=PATIENCE_S * 1000)
 
     def _with_reply(self, part):
-        if part.get("state") == "input-available":
+        # The page has no tool for a call that only routes.
+        if part.get("state") == "input-available" and part["type"] != "tool-billing":
             return part | {"state": "output-available", "output": "Oslo"}
         if part.get("state") != "approval-requested":
             return part

@@ -217,7 +217,7 @@ class LangGraph(Subject):
                 return None
             state = await agent.aget_state(config)
             if not state.interrupts:
-                last = add_messages([], (state.values | output)["messages"])[-1]
+                last = add_messages([], (state.values | (output or {}))["messages"])[-1]
                 return last.text if last.type == "ai" and not last.tool_calls else ""
             given = Command(resume={x.id: self._answer_to(x.value) for x in state.interrupts})
 
