@@ -87,7 +87,7 @@ static void come_late(const struct fixture *f, unsigned writer)
                    "GET " NS "s%u/events HTTP/1.1\r\nHost: h\r\nAccept: text/event-stream\r\n\r\n",
                    writer);
     stream_open(&stream, node->api_port, request);
-    stream_expect(&stream, ",\"48\",\"49\"]}\n\n");
+    stream_expect(&stream, ",\"48\",\"49\"]}\n\n:heartbeat 1000\n");
     assert_non_null(
         strstr((const char *)stream.body.data, "{\"id\":\"e\",\"from\":0,\"parts\":[\"0\","));
     stream_close(&stream);
