@@ -244,9 +244,8 @@ static const struct number due_kinds[] = {
 };
 
 static const struct number purge_kinds[] = {
-    NUMBER(PURGE_EVENTS), NUMBER(PURGE_NAMESPACE), NUMBER(PURGE_HELD),
-    NUMBER(PURGE_AGENT),  NUMBER(PURGE_USER),      NUMBER(PURGE_STEPS),
-    NUMBER(PURGE_ITEMS),
+    NUMBER(PURGE_EVENTS), NUMBER(PURGE_NAMESPACE), NUMBER(PURGE_HELD),  NUMBER(PURGE_AGENT),
+    NUMBER(PURGE_USER),   NUMBER(PURGE_STEPS),     NUMBER(PURGE_ITEMS),
 };
 
 static const struct number owner_conflicts[] = {
