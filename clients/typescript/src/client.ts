@@ -44,7 +44,7 @@ export class Client {
     const internals: Internals = {
       commit: (steps) => commit(scope, steps, {}),
       // Outside Node.js, a turn needs a timer, which a test may have faked.
-      sharingTurn: transport.hasBackground && !dependsOnCaller ? nextTurn : undefined,
+      sharingTurn: (transport as PlatformTransport).hasBackground && !dependsOnCaller ? nextTurn : undefined,
       read: (operation, options) => bodyOf(scope, operation, options),
       hashing,
     }

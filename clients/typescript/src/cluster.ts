@@ -5,7 +5,7 @@ import { Gate } from './gate.js'
 import { uuidMaker } from './ids.js'
 import { ResponseTimes } from './patience.js'
 import { checkOptions, endpointsOf, type HoldfastOptions, type Platform, type TokenSource } from './settings.js'
-import type { PlatformTransport } from './transport.js'
+import type { PlatformTransport, Transport } from './transport.js'
 import type { Consistency, Task } from './types.js'
 import { userAgentHeader } from './version.js'
 import { Witness } from './witness.js'
@@ -15,7 +15,7 @@ export class Cluster {
   readonly namespace: string
   readonly consistency: Consistency
   readonly deadline_ms: number
-  readonly transport: PlatformTransport
+  readonly transport: Transport
   /** Completions and drafts never wait for the application's calls, and the renewals of locks wait for neither. */
   readonly gates: { calls: Gate; background: Gate; locks: Gate }
   readonly responseTimes = new ResponseTimes()
@@ -50,7 +50,7 @@ export class Cluster {
     this.consistency = options.consistency ?? 'linearizable'
     this.deadline_ms = options.deadline_ms ?? 30_000
     this.transport = platform.transport(options)
-    const canAsk = this.transport.hasBackground && this.endpoints.length > 1
+    const canAsk = (this.transport as PlatformTransport).hasBackground && this.endpoints.length > 1
     this.witnesses = canAsk ? this.endpoints.map((_, index) => new Witness(this, index)) : []
     const newGate = (): Gate => new Gate(platform.mostRequests)
     this.gates = { calls: newGate(), background: newGate(), locks: newGate() }

@@ -6,7 +6,7 @@ import { InvalidArgument } from './errors.js'
 import type { Hook, OutgoingRequest } from './hooks.js'
 import type { RunningTask } from './run.js'
 import type { StepBody } from './step-body.js'
-import type { Fetch, PlatformTransport } from './transport.js'
+import type { Fetch, Transport } from './transport.js'
 import type { Consistency } from './types.js'
 
 /** Called before each attempt, and when a draft starts. `refresh` is true after a 401: a cached token will not do. */
@@ -41,7 +41,7 @@ export interface HoldfastOptions {
 }
 
 export interface Platform {
-  transport(options: HoldfastOptions): PlatformTransport
+  transport(options: HoldfastOptions): Transport
   fillRandom(bytes: Uint8Array<ArrayBuffer>): unknown
   hostname(): string
   /** Resolves in the next turn of the event loop. */

@@ -17,7 +17,7 @@ Options = Mapping[str, Any]
 QueueName = Literal["calls", "locks"]
 
 
-@dataclass(slots=True)  # Not frozen, which takes several times as long to create.
+@dataclass(frozen=True, slots=True)
 class Operation:
     method: str
     path: str
