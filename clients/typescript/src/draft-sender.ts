@@ -11,12 +11,6 @@ import { BATCHING_PAUSE_MS, after, now } from './time.js'
 import type { Problem } from './types.js'
 
 const INTERVAL_MS = 50
-// If rounds begin late, the process lacks CPU time. While many drafts begin, the interval then grows, which leaves that
-// time to their first parts. The increase is the average lateness above USUAL_LATENESS_MS, once for every BURST_DRAFTS
-// that have begun since the last round.
-const BURST_DRAFTS = 20
-const USUAL_LATENESS_MS = 2
-const LONGEST_INTERVAL_MS = 500
 const MOST_REQUESTS = 16
 const BATCH_DRAFTS = 256
 // A batch is complete when it has this many characters. Many proxies accept only 1 MiB.
@@ -70,11 +64,7 @@ export class DraftSender {
   readonly #requests = new Map<unknown, number>()
   /** One function for each request that does not wait. */
   readonly #active = new Set<() => void>()
-  /** The earliest time of the next round. */
   #round_at = -Infinity
-  /** The drafts that have begun since the last round. */
-  #n_begun = 0
-  #lateness_ms = 0
   #unbatched_until = -Infinity
 
   private constructor(cluster: Cluster) {
@@ -89,12 +79,8 @@ export class DraftSender {
 
   /** Somebody is waiting for the first parts of a draft, so they do not wait for a round. */
   begin(draft: DraftSource): void {
-    this.#n_begun++
     if (this.#beginning.push(draft) > 1) return
-    if (this.#waiting.length === 0 && now() >= this.#round_at) {
-      this.#round_at = now() + INTERVAL_MS
-      this.#n_begun = 1
-    }
+    if (this.#waiting.length === 0 && now() >= this.#round_at + INTERVAL_MS) this.#round_at = now()
     soon(draft, () => {
       for (const first of this.#beginning) addTo(this.#urgent, first.caller?.group, first)
       this.#beginning = []
@@ -105,26 +91,17 @@ export class DraftSender {
   enqueue(draft: DraftSource): void {
     if (this.#waiting.push(draft) > 1) return
     const time = now()
-    this.#round_at = Math.max(this.#round_at, time)
+    this.#round_at = Math.max(this.#round_at + INTERVAL_MS, time)
     if (this.#round_at > time) after(this.#round_at - time, () => this.#beginRound())
     else soon(draft, () => this.#beginRound())
   }
 
   #beginRound(): void {
-    const late_ms = now() - this.#round_at
     // Small delays of the timer do not add up. After a long one, the process is busy and must not try to catch up.
-    if (late_ms > INTERVAL_MS / 2) this.#round_at = now()
-    this.#round_at += this.#nextInterval(late_ms)
+    if (now() - this.#round_at > INTERVAL_MS / 2) this.#round_at = now()
     for (const draft of this.#waiting) addTo(this.#due, draft.caller?.group, draft)
     this.#waiting = []
     this.#sendDue()
-  }
-
-  #nextInterval(late_ms: number): number {
-    this.#lateness_ms += (Math.min(late_ms, INTERVAL_MS) - this.#lateness_ms) / 2
-    const added_ms = Math.floor(this.#n_begun / BURST_DRAFTS) * Math.max(this.#lateness_ms - USUAL_LATENESS_MS, 0)
-    this.#n_begun = 0
-    return Math.min(INTERVAL_MS + added_ms, LONGEST_INTERVAL_MS)
   }
 
   #sendDue(): void {

@@ -78,36 +78,6 @@ test('the first parts of a draft wait neither for a round nor behind other draft
   await fake.take(/late\/drafts/)
 })
 
-for (const [count, late_ms, interval_ms] of [
-  [19, 24, 50],
-  [20, 24, 60],
-  [20, 4, 50],
-  [1000, 24, 500],
-]) {
-  test(`if ${count} drafts have begun and a round is ${late_ms} ms late, one interval has ${interval_ms} ms`, async (t) => {
-    const { fake, add } = begin(t, count)
-    async function acceptAndAdd() {
-      await fake.tick()
-      assert.equal(fake.requests.flatMap(contents).length, count)
-      for (const { body, answer } of fake.requests.splice(0)) answer(results(...body.drafts.map(() => OK)))
-      await fake.tick()
-      add('b')
-    }
-    await acceptAndAdd()
-    fake.clock.jump(50 + late_ms)
-    await acceptAndAdd()
-
-    fake.hf.sessions.draft('new').add('a')
-    await fake.answer(/new\/drafts/)
-    for (const wait_ms of [interval_ms - late_ms, 50]) {
-      await fake.tick(wait_ms - 1)
-      await fake.expectNo()
-      await fake.tick(1)
-      await acceptAndAdd()
-    }
-  })
-}
-
 test('large parts are spread over several batches', async (t) => {
   const { fake } = begin(t, 4, { part: 'x'.repeat(128 * 1024) })
   await fake.tick()
