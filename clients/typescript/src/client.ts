@@ -20,6 +20,7 @@ import {
   type TransactionOptions,
   type TransactionResult,
 } from './transaction.js'
+import type { PlatformTransport } from './transport.js'
 import { Worker, type WorkerOptions } from './worker.js'
 
 /** All that can be done in one namespace. `new Holdfast()` makes one, and a handler gets one as `task.client`. */
