@@ -76,7 +76,7 @@ const EXCEPTIONS = [
   },
   {
     // The application names these threads, so the nodes cannot tell their session. It deletes and transfers them itself.
-    applies: ({ kind }) => kind === 'LangGraph' || kind.startsWith('A LangGraph node'),
+    applies: ({ kind = '' }) => kind === 'LangGraph' || kind.startsWith('A LangGraph node'),
     matches: ({ key = '' }) => /^lg-(js|py)\//.test(key),
   },
   {
