@@ -184,8 +184,8 @@ test('a node whose result is being stored when its task is cancelled is not repe
 })
 
 const NODES_CHANGED = "Nodes no longer recognizes LangGraph's nodes by langgraph_checkpoint_ns"
-/** For the tests that wait for a limit of 20 s. */
-const SLOW = { skip: rounds(0, 1) === 0 }
+/** For the tests that wait for a limit of 20 s, which run only with HOLDFAST_TEST_ROUNDS. */
+const slowTest = (name, body) => rounds(0, 1) > 0 && test(name, body)
 
 function parallel(nodes, options) {
   const builder = new StateGraph(MessagesAnnotation)
@@ -231,7 +231,7 @@ test('a task that fails does not wait for the node that has called it', async (t
   assert.equal(error.message, 'the lookup fails')
 })
 
-test('a sibling can wait for the retry of a node that has failed', SLOW, async () => {
+slowTest('a sibling can wait for the retry of a node that has failed', async () => {
   const { hf, saver, starts, invoke } = await setUp()
   const ready = gate()
   async function produce() {
@@ -295,7 +295,7 @@ test('after a stop, a node begins no further tool or model call', async (t) => {
   }
 })
 
-test('a stop abandons a tool after 20 s', SLOW, async () => {
+slowTest('a stop abandons a tool after 20 s', async () => {
   assert.deepEqual(await stopAndRetry(({ toolOf, stop, hang }) => [[toolOf('pay', stop, hang)]]), [['pay'], ['pay']])
 })
 
