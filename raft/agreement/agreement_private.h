@@ -37,6 +37,7 @@ struct time_steps {
     int64_t own_offset_ms; /* The last reading of the wall clock, minus the monotonic time. */
     uint64_t wait_end_ms;  /* After a jump, nothing is stamped until then; 0: there was none. */
     uint64_t pause_end_ms; /* Until then, a jump causes no wait. */
+    uint64_t settled_ms;   /* By then, the majority clock has followed the last jump. */
     bool has_warned;       /* The log says that this leader does not know the time. */
     bool allows_writes;    /* Held time refuses no write for the rest of this process. */
     /* The feature level of the state and the log with which this process began. A node that began

@@ -113,7 +113,7 @@ static enum status accept_time(struct cluster *cluster, int64_t error_ms)
                                          .from = cluster_true_ms(cluster) + (uint64_t)error_ms};
 
     cluster_ask_change(cluster, any_node(cluster), &change);
-    cluster_run(cluster, 2000);
+    cluster_run(cluster, 3000);
     return cluster_change(cluster)->base.status;
 }
 
@@ -180,6 +180,10 @@ static void all_stop_for_90_days(struct cluster *cluster)
     sleep_for(cluster, 8 * DAY_MS);
     expect_held(cluster, 8 * DAY_MS);
     expect_refusing_nodes(cluster, 0);
+    sleep_for(cluster, 8 * DAY_MS);
+    cluster->clocks.has_consent = true;
+    EXPECT(accept_time(cluster, 0) == STATUS_OK, "the right date is refused just after a sleep");
+    expect_right_time(cluster);
 }
 
 static void held_time_does_not_creep_into_a_step(struct cluster *cluster)
