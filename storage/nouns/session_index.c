@@ -6,6 +6,7 @@
 #include "base/text/grammar.h"
 #include "base/core/limits.h"
 #include "storage/state/expiry.h"
+#include "storage/state/item_session.h"
 #include "storage/schema/keys.h"
 #include "storage/tasks/owner.h"
 #include "storage/state/view.h"
@@ -278,16 +279,11 @@ static enum status seek_next(struct listing *listing)
 /* Read the session at which the walk stands. STATUS_NOT_FOUND if it is not to be listed. */
 static enum status read_row(const struct listing *listing, struct session_row *row)
 {
-    struct key key = key_session(listing->namespace_id, listing->session_id);
-    struct slice payload;
-    enum status status = txn_get(listing->view->txn, key_slice(&key), &payload);
+    enum status status =
+        session_row_read(listing->view->txn, listing->namespace_id, listing->session_id, row);
 
     if (status != STATUS_OK) {
         return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
-    }
-    status = session_row_decode(payload, row);
-    if (status != STATUS_OK) {
-        return status;
     }
     if (!matches(listing->filter, row) || view_has_expired(listing->view, row->expires_at_ms)) {
         return STATUS_NOT_FOUND;
