@@ -32,19 +32,26 @@ struct cursor {
     struct slice prefix;  /* Of cursor_limit(); empty: there is no limit. */
 };
 
+/* It still needs LMDB's cursor. */
+static struct cursor cursor_of(struct txn *txn)
+{
+    CHECK(txn->is_active);
+    return (struct cursor){.txn = txn,
+                           .layers[LAYER_ACTIVE].table = txn->layers.active,
+                           .layers[LAYER_FROZEN].table = txn->layers.frozen};
+}
+
 enum status cursor_open(struct txn *txn, struct cursor **cursor)
 {
-    struct cursor *c = memory_new_zeroed(1, sizeof *c);
-    int rv = mdb_cursor_open(txn->mdb, txn->store->records, &c->mdb);
+    struct cursor *c = memory_new(sizeof *c);
+    int rv;
 
-    CHECK(txn->is_active);
+    *c = cursor_of(txn);
+    rv = mdb_cursor_open(txn->mdb, txn->store->records, &c->mdb);
     if (rv != 0) {
         free(c);
         return store_status(txn->store, rv);
     }
-    c->txn = txn;
-    c->layers[LAYER_ACTIVE].table = txn->layers.active;
-    c->layers[LAYER_FROZEN].table = txn->layers.frozen;
     *cursor = c;
     return STATUS_OK;
 }
@@ -275,6 +282,21 @@ enum status cursor_seek(struct cursor *cursor, struct slice key, struct slice *f
     cursor->direction = FORWARD;
     status = place(cursor, key, true);
     return status == STATUS_OK ? take(cursor, found, payload) : status;
+}
+
+enum status txn_seek(struct txn *txn, struct slice from, struct slice prefix, struct slice *key,
+                     struct slice *payload)
+{
+    struct cursor cursor = cursor_of(txn);
+    enum status status;
+    int rv = lookup_cursor(txn, txn->store->records, from, &cursor.mdb);
+
+    if (rv != 0) {
+        return store_status(txn->store, rv);
+    }
+    cursor_limit(&cursor, prefix);
+    status = cursor_seek(&cursor, from, key, payload);
+    return status == STATUS_OK && !slice_starts_with(*key, prefix) ? STATUS_END : status;
 }
 
 enum status cursor_seek_before(struct cursor *cursor, struct slice key, struct slice *found,

@@ -75,21 +75,6 @@ void front_forget(struct fronts *fronts)
     fronts->next = 0;
 }
 
-enum status txn_seek(struct txn *txn, struct slice from, struct slice prefix, struct slice *key,
-                     struct slice *payload)
-{
-    struct cursor *cursor;
-    enum status status = cursor_open(txn, &cursor);
-
-    if (status != STATUS_OK) {
-        return status;
-    }
-    cursor_limit(cursor, prefix);
-    status = cursor_seek(cursor, from, key, payload);
-    cursor_close(cursor);
-    return status == STATUS_OK && !slice_starts_with(*key, prefix) ? STATUS_END : status;
-}
-
 enum status txn_first(struct txn *txn, struct slice prefix, struct slice *key,
                       struct slice *payload)
 {

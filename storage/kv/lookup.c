@@ -77,17 +77,35 @@ int lookup_seek(struct store *store, MDB_cursor *cursor, struct slice wanted, MD
     return rv == 0 && has_moved ? mdb_cursor_get(cursor, key, value, MDB_NEXT) : rv;
 }
 
+/* LMDB does not descend the tree for a key on the cursor's leaf. Most searches are close to the
+ * last one of their series, so each series has its own cursor, which keeps its place. */
+int lookup_cursor(struct txn *txn, MDB_dbi tree, struct slice key, MDB_cursor **cursor)
+{
+    const size_t series = 7 * (size_t)key.data[0] + 3 * key.size + (key.size > 9 ? key.data[9] : 0);
+    const size_t i = tree == txn->store->records ? 1 + series % (LOOKUPS - 1) : 0;
+    struct lookups *lookups = &txn->lookups;
+    int rv = 0;
+
+    if (lookups->cursors[i] == NULL) {
+        rv = mdb_cursor_open(txn->mdb, tree, &lookups->cursors[i]);
+    } else if ((lookups->current >> i & 1) == 0) {
+        rv = mdb_cursor_renew(txn->mdb, lookups->cursors[i]);
+    }
+    lookups->current |= (uint64_t)(rv == 0) << i;
+    *cursor = lookups->cursors[i];
+    return rv;
+}
+
 enum status lookup_get(struct txn *txn, MDB_dbi tree, struct slice wanted, struct slice *bytes)
 {
-    MDB_cursor **cursor = &txn->lookups[tree == txn->store->records ? 0 : 1];
+    MDB_cursor *cursor;
     MDB_val key;
     MDB_val value;
     bool has_moved;
-    int rv = *cursor == NULL ? mdb_cursor_open(txn->mdb, tree, cursor)
-                             : mdb_cursor_renew(txn->mdb, *cursor);
+    int rv = lookup_cursor(txn, tree, wanted, &cursor);
 
     if (rv == 0) {
-        rv = search(txn->store, *cursor, wanted, &key, &value, &has_moved);
+        rv = search(txn->store, cursor, wanted, &key, &value, &has_moved);
     }
     if (rv != 0) {
         return store_status(txn->store, rv);
@@ -101,6 +119,7 @@ enum status lookup_get(struct txn *txn, MDB_dbi tree, struct slice wanted, struc
 
 void lookup_close(struct txn *txn)
 {
-    mdb_cursor_close(txn->lookups[0]); /* Accepts NULL. */
-    mdb_cursor_close(txn->lookups[1]);
+    for (unsigned i = 0; i < LOOKUPS; i++) {
+        mdb_cursor_close(txn->lookups.cursors[i]); /* Accepts NULL. */
+    }
 }

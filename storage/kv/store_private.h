@@ -51,10 +51,18 @@ struct fronts {
     struct front list[FRONTS];
 };
 
+/* LMDB's cursors for single searches (lookup.c): one for the tree "local", and the others for
+ * series of keys in the tree "state". */
+#define LOOKUPS 64U
+struct lookups {
+    MDB_cursor *cursors[LOOKUPS]; /* NULL before the first use. */
+    uint64_t current;             /* A bit for each cursor that belongs to the present snapshot. */
+};
+
 struct txn {
     struct store *store;
     MDB_txn *mdb; /* Read-only, reset between uses; NULL before the first. */
-    MDB_cursor *lookups[2]; /* For the trees "state" and "local"; NULL before the first use. */
+    struct lookups lookups;
     struct layers layers;
     bool is_write;
     bool is_active;
@@ -167,7 +175,9 @@ enum status store_load_state(struct store *store, MDB_txn *mdb, struct state *st
 /* Find the sealed record @wanted in LMDB. STATUS_NOT_FOUND only if the records around its place are
  * intact; else STATUS_CORRUPT, after damage was told. */
 enum status lookup_get(struct txn *txn, MDB_dbi tree, struct slice wanted, struct slice *bytes);
-/* MDB_SET_RANGE with the same check. Gives LMDB's result; MDB_CORRUPTED after damage was told. */
+/* Lend one of @txn's cursors for a search for @key, until the next call. Gives LMDB's result. */
+int lookup_cursor(struct txn *txn, MDB_dbi tree, struct slice key, MDB_cursor **cursor);
+/* MDB_SET_RANGE, checked likewise. Gives LMDB's result; MDB_CORRUPTED after damage was told. */
 int lookup_seek(struct store *store, MDB_cursor *cursor, struct slice wanted, MDB_val *key,
                 MDB_val *value);
 /* Check a record whose key decided that a search or a walk ends. STATUS_CORRUPT, as above. */

@@ -100,6 +100,7 @@ static void end(struct txn *txn)
 {
     CHECK(txn->is_active);
     mdb_txn_reset(txn->mdb);
+    txn->lookups.current = 0;
     leave_layers(txn);
     txn->is_active = false;
 }

@@ -490,6 +490,65 @@ static void a_reader_that_stands_still_while_it_begins_sees_one_moment(void **st
     assert_null(race.wrong);
 }
 
+/* --- Searches that continue from the last one --- */
+
+#define NUMBERS 6000U /* The even ones from 2 on are stored, on dozens of leaves. */
+
+static struct slice numbered(unsigned number, char place[8])
+{
+    (void)snprintf(place, 8, "n%05u", number);
+    return slice_of_string(place);
+}
+
+static void search_for(struct txn *txn, unsigned number, unsigned round, bool is_seek)
+{
+    const unsigned next = number < 2 ? 2 : number + number % 2;
+    struct slice payload = slice_of(NULL, 0);
+    struct slice found;
+    char name[8];
+    enum status status =
+        is_seek ? txn_seek(txn, numbered(number, name), slice_of_string("n"), &found, &payload)
+                : txn_get(txn, numbered(number, name), &payload);
+
+    if (next >= NUMBERS || (!is_seek && next != number)) {
+        assert_int_equal(status, is_seek ? STATUS_END : STATUS_NOT_FOUND);
+    } else {
+        assert_int_equal(status, STATUS_OK);
+        assert_int_equal(value_of(payload), next + round);
+    }
+}
+
+static void a_search_does_not_depend_on_the_one_before(void **state)
+{
+    struct fixture *f = *state;
+    unsigned at = 0;
+    char name[8];
+
+    for (unsigned round = 0; round < 3; round++) {
+        assert_int_equal(txn_begin_write(f->store, &f->writer, NULL), STATUS_OK);
+        for (unsigned number = 2; number < NUMBERS; number += 2) {
+            const unsigned value = number + round;
+
+            assert_int_equal(
+                txn_put(f->writer, numbered(number, name), slice_of(&value, sizeof value)),
+                STATUS_OK);
+        }
+        txn_commit(f->writer);
+        freeze_or_flush(f);
+        freeze_or_flush(f);
+
+        /* Mostly nearby, also before the first key and after the last. */
+        assert_int_equal(txn_begin_read(f->store, &f->old, NULL), STATUS_OK);
+        for (unsigned i = 0; i < 20 * NUMBERS; i++) {
+            search_for(f->old, at, round, draw(f, 2) == 0);
+            at =
+                (draw(f, 30) == 0 ? draw(f, NUMBERS) : at + NUMBERS + draw(f, 25)) % (NUMBERS + 10);
+        }
+        search_for(f->old, at = NUMBERS / 2, round, false); /* The next round begins there. */
+        txn_end_read(f->old);
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -497,6 +556,7 @@ int main(void)
         TEST(all_layers_look_like_one_tree),
         TEST(readers_see_one_moment_while_commits_and_flushes_go_on),
         TEST(a_reader_that_stands_still_while_it_begins_sees_one_moment),
+        TEST(a_search_does_not_depend_on_the_one_before),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
