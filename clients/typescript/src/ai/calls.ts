@@ -98,10 +98,13 @@ export function upToLastResult(message: UIMessage, stored: Part[]): UIMessage {
   return { ...message, parts: [...earlier, ...interrupted({ ...message, parts: kept }).parts] }
 }
 
-/** The stored message, with the page's outputs and approvals for the tool calls that wait for them. */
-export function withToolResults(stored: UIMessage, page: UIMessage | undefined): UIMessage {
+/**
+ * The stored message, with the page's outputs and approvals for the tool calls that wait for them. If another stored
+ * message follows it, its approval requests have expired, and the model may already have been told so.
+ */
+export function withToolResults(stored: UIMessage, page: UIMessage | undefined, { isFollowed = false } = {}): UIMessage {
   return mapCalls(stored, (call) => {
-    if (!awaitsOutput(call) && call.state !== 'approval-requested') return call
+    if (!awaitsOutput(call) && (call.state !== 'approval-requested' || isFollowed)) return call
     const given = findCall(page, call.toolCallId)
     if (awaitsOutput(call) && given?.state === 'output-available') {
       return { ...call, state: given.state, output: given.output }

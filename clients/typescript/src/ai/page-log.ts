@@ -64,9 +64,9 @@ export class PageLog {
     this.forget(entries.map(({ message }) => message))
     const unsent = shown.filter(({ id }) => this.#unconfirmed.has(id) && !this.#refused.has(id))
     const byId = new Map(shown.map((message) => [message.id, message]))
-    const messages = entries.map(({ message }) => {
-      const old = byId.get(message.id)
-      const current = this.#refused.has(message.id) ? message : withToolResults(message, old)
+    const messages = entries.map(({ message }, i) => {
+      const [old, isFollowed] = [byId.get(message.id), i < entries.length - 1]
+      const current = this.#refused.has(message.id) ? message : withToolResults(message, old, { isFollowed })
       // The same object need not be rendered again. Others are copied, because a chat may change them in place.
       return old && isSame(current, old) ? old : copyOf(current)
     })

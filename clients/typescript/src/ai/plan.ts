@@ -97,14 +97,22 @@ async function newMessages(stored: UIMessage[], messages: UIMessage[]): Promise<
   return accepted.reverse()
 }
 
-/** Adds the page's tool results to the messages before `tail`, as far as one transaction can rewrite them. */
-async function withEarlierResults(earlier: UIMessage[], tail: UIMessage[], sent: UIMessage[]): Promise<UIMessage[]> {
+/**
+ * The first `kept` stored messages, and then `tail`. The former get the page's tool results, as far as one transaction
+ * can rewrite them.
+ */
+async function withEarlierResults(
+  stored: UIMessage[],
+  kept: number,
+  tail: UIMessage[],
+  sent: UIMessage[],
+): Promise<UIMessage[]> {
   const sentById = new Map(sent.map((message) => [message.id, message]))
-  const messages = [...earlier, ...tail]
-  for (let i = earlier.length - 1; i >= Math.max(messages.length - MAX_APPENDED, 0); i--) {
-    const stored = earlier[i] as UIMessage
-    const merged = withToolResults(stored, sentById.get(stored.id))
-    if (merged === stored || (await refusalOf(merged))) continue
+  const messages = [...stored.slice(0, kept), ...tail]
+  for (let i = kept - 1; i >= Math.max(messages.length - MAX_APPENDED, 0); i--) {
+    const old = stored[i] as UIMessage
+    const merged = withToolResults(old, sentById.get(old.id), { isFollowed: i < stored.length - 1 })
+    if (merged === old || (await refusalOf(merged))) continue
     if (sizeOf([merged, ...messages.slice(i + 1)]) <= MAX_MESSAGE_BYTES) messages[i] = withDecisionsClosed(merged)
   }
   return messages
@@ -120,14 +128,14 @@ export async function plan(situation: Situation, sending: Sending, position: Pos
   const isRegenerating = trigger === 'regenerate-message'
 
   if (target === undefined && last.role === 'user' && position.target_seq === undefined) {
-    return withEarlierResults(stored, await newMessages(stored, messages), messages)
+    return withEarlierResults(stored, stored.length, await newMessages(stored, messages), messages)
   }
   if (target?.role !== last.role) throw new ChatRefused(409, 'the chat has changed: its last message is different')
   if (!mayChange(situation, index, last, position)) throw new StalePage()
-  const earlier = stored.slice(0, index)
   if (last.role === 'user') {
     // A page omits the parts of a message that it has not changed.
-    return withEarlierResults(earlier, [last.parts.length === 0 || isSame(last, target) ? target : last], messages)
+    const question = last.parts.length === 0 || isSame(last, target) ? target : last
+    return withEarlierResults(stored, index, [question], messages)
   }
   if (index < stored.length - 1 && !isRegenerating) throw new StalePage()
   const continued = withToolResults(target, last)
@@ -136,5 +144,5 @@ export async function plan(situation: Situation, sending: Sending, position: Pos
   if (continued === target && !isRegenerating && messages.slice(0, -1).flatMap(callsOf).some(isDecided)) {
     throw new ChatRefused(409, 'the approval request has expired, because later messages follow it')
   }
-  return withEarlierResults(earlier, [continued], messages)
+  return withEarlierResults(stored, index, [continued], messages)
 }

@@ -175,6 +175,21 @@ test('the current transport works with the released route', async (t) => {
   await page.endsWith(hf, ['A', 'A!', 'pay', 'pay!'])
 })
 
+for (const [name, asked] of [
+  ['is stored with the next question', []],
+  ['expires with the question of another tab', ['B']],
+]) {
+  test(`an unsent denial ${name}`, async (t) => {
+    const app = new App(t, hf)
+    const page = await app.open(['pay'], { sendAutomaticallyWhen: undefined })
+    await page.addToolApprovalResponse({ id: callIn(page.lastMessage).approval.id, approved: false, reason: 'Too much' })
+    await app.open(asked)
+    await page.sendMessage({ text: 'C' })
+    await page.endsWith(hf, ['pay', '', ...asked.flatMap((text) => [text, `${text}!`]), 'C', 'C!'])
+    assert.equal(JSON.stringify(app.prompts.at(-1)).includes('Too much'), asked.length === 0)
+  })
+}
+
 test('a second approval of the same call is no error', async (t) => {
   const app = new App(t, hf)
   const pages = [await app.open(['pay']), await app.open()]

@@ -133,7 +133,17 @@ def _with_result(call: Part, given: Part) -> Part:
     return call
 
 
-def with_tool_results(stored: Message, page: Message | None) -> Message:
-    """The stored message, with the page's outputs and approvals for the calls that await them."""
+def with_tool_results(
+    stored: Message, page: Message | None, *, is_followed: bool = False
+) -> Message:
+    """The stored message, with the page's outputs and approvals for the calls that await them.
+
+    If another stored message follows it, its approval requests have expired, and the model may
+    already have been told so.
+    """
     given = calls_by_id(page)
+    if is_followed:
+        given = {
+            id: call for id, call in given.items() if call.get("state") != "approval-responded"
+        }
     return map_calls(stored, lambda call: _with_result(call, given.get(id_of(call), {})))

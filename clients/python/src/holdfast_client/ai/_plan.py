@@ -112,16 +112,19 @@ def _new_messages(stored: list[Message], sent: list[Message]) -> list[Message]:
 
 
 def _with_earlier_results(
-    earlier: list[Message], tail: list[Message], sent: list[Message]
+    stored: list[Message], kept: int, tail: list[Message], sent: list[Message]
 ) -> list[Message]:
-    """Adds the page's tool results to `earlier`, as far as one transaction can rewrite them."""
+    """The first `kept` stored messages, and then `tail`.
+
+    The former get the page's tool results, as far as one transaction can rewrite them.
+    """
     sent_by_id = {message["id"]: message for message in sent}
-    messages = [*earlier, *tail]
-    for i in reversed(range(max(len(messages) - MAX_APPENDED, 0), len(earlier))):
-        if not isinstance(id := earlier[i].get("id"), str) or id not in sent_by_id:
+    messages = [*stored[:kept], *tail]
+    for i in reversed(range(max(len(messages) - MAX_APPENDED, 0), kept)):
+        if not isinstance(id := stored[i].get("id"), str) or id not in sent_by_id:
             continue
-        merged = with_tool_results(earlier[i], sent_by_id[id])
-        if merged is earlier[i] or refusal_of(merged):
+        merged = with_tool_results(stored[i], sent_by_id[id], is_followed=i < len(stored) - 1)
+        if merged is stored[i] or refusal_of(merged):
             continue
         if size_of([merged, *messages[i + 1 :]]) <= MAX_MESSAGE_BYTES:
             messages[i] = with_decisions_closed(merged)
@@ -147,7 +150,7 @@ def plan(situation: Situation, sending: Sending, position: Position) -> list[Mes
     index = next((i for i, message in enumerate(stored) if message.get("id") == last["id"]), None)
 
     if index is None and last["role"] == "user" and position.target_seq is None:
-        return _with_earlier_results(stored, _new_messages(stored, sent), sent)
+        return _with_earlier_results(stored, len(stored), _new_messages(stored, sent), sent)
     if index is None or stored[index].get("role") != last["role"]:
         raise ChatRefused(409, "the chat has changed: its last message is different")
     if not _may_change(situation, index, last, position):
@@ -160,4 +163,4 @@ def plan(situation: Situation, sending: Sending, position: Position) -> list[Mes
         raise StalePage
     else:
         replacement = _continued(target, sending)
-    return _with_earlier_results(stored[:index], [replacement], sent)
+    return _with_earlier_results(stored, index, [replacement], sent)
