@@ -33,7 +33,7 @@ export async function assemble(
   return result
 }
 
-/** With `isQuiet`, the chat's `onToolCall` is not called. */
+/** With `isQuiet`, the chat's `onToolCall` is not called, and the call's input is streaming until it gets a result. */
 function* toolChunks(part: ToolPart, had: ToolPart | undefined, isQuiet: boolean): Generator<UIMessageChunk> {
   const { toolCallId, providerExecuted, title, toolMetadata } = part
   const dynamic = part.type === 'dynamic-tool'
@@ -99,11 +99,11 @@ export function textIdsOf(chunks: UIMessageChunk[]): string[] {
 
 /**
  * The chunks that turn the parts that a chat has into those of the whole message. `ids` are those of the chunks that
- * began its last text and reasoning parts.
+ * began its last text and reasoning parts. `isQuiet` selects the calls that the chat's `onToolCall` must not get.
  */
 export function* missingChunks(
   whole: UIMessage,
-  { parts = [], ids = [], isQuiet = false }: { parts?: Part[]; ids?: string[]; isQuiet?: boolean },
+  { parts = [], ids = [], isQuiet }: { parts?: Part[]; ids?: string[]; isQuiet?: (call: ToolPart) => boolean },
 ): Generator<UIMessageChunk> {
   const texts = parts.filter(({ type }) => type === 'text' || type === 'reasoning')
   for (const [i, part] of whole.parts.entries()) {
@@ -118,7 +118,7 @@ export function* missingChunks(
       if (part.state !== 'streaming')
         yield { type: `${type}-end`, id, ...('citations' in part && { citations: part.citations }) }
     } else if (isToolUIPart(part)) {
-      yield* toolChunks(part, had as ToolPart | undefined, isQuiet)
+      yield* toolChunks(part, had as ToolPart | undefined, isQuiet?.(part) ?? false)
     } else if (part.type === 'step-start') {
       yield { type: 'start-step' }
     } else if (had === undefined || isDataUIPart(part)) {

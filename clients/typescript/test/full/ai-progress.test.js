@@ -132,6 +132,19 @@ for (const count of [1, 3, 4, 12]) {
   })
 }
 
+test('the next attempt shows the whole input of a call whose output does not fit into the drafts', async (t) => {
+  const app = await LongApp.start(t, 3)
+  app.outputOf = (id) => (id === 'look/1' ? 'x'.repeat(800 * 1024) : 'small')
+  const [page, end] = [await app.loseWorker(), gate()]
+  app.say = () => text('Done', () => end)
+  app.startWorker()
+  await page.shows('Done')
+  const states = page.lastMessage.parts.filter(({ toolCallId }) => toolCallId).map(({ state }) => state)
+  end.open()
+  assert.deepEqual(states, ['output-available', 'input-available', 'output-available'])
+  await page.endsWith(app.hf, ['Go', 'Done'])
+})
+
 test('attempts that each add a result do not write the message again', async (t) => {
   const app = await LongApp.start(t, 20, { task: { backoff_ms: 1, max_backoff_ms: 1, max_attempts: 20 } })
   const failed = new Set()
