@@ -26,6 +26,15 @@ class Thought:
     text: str
 
 
+async def wait_for_provider(request, call):
+    """For LangChain's `wrap_model_call`."""
+    try:
+        return await call(request)
+    except Exception as error:
+        flag_outage(error)
+        raise
+
+
 class Assistant:
     """A model and its tools. Their state is in items, so that it outlasts a process.
 
@@ -227,19 +236,11 @@ class Assistant:
 
         from holdfast_client.langgraph import HoldfastSaver
 
-        @wrap_model_call
-        async def wait_for_provider(request, call):
-            try:
-                return await call(request)
-            except Exception as error:
-                flag_outage(error)
-                raise
-
         asking = HumanInTheLoopMiddleware({"pay": True, "refund": True}, **approvals)
         return create_agent(
             model or self.langchain_model(),
             [*self.tools(), *tools],
-            middleware=[wait_for_provider, asking, *middleware],
+            middleware=[wrap_model_call(wait_for_provider), asking, *middleware],
             checkpointer=None if is_subgraph else HoldfastSaver(self.hf),
         )
 

@@ -80,6 +80,24 @@ def tool(function):
     return noted
 
 
+@tool
+def pay() -> str:
+    """A tool."""
+    return "paid"
+
+
+@tool
+def refund(cents: int = 1) -> str:
+    """A tool."""
+    return f"refunded {cents}"
+
+
+@tool
+def look(place: str = "here") -> str:
+    """A tool."""
+    return f"seen {place}"
+
+
 class Subject:
     """One conversation with a row's agent. The user gives a page's tool the output "Oslo"."""
 

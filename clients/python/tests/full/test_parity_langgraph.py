@@ -48,7 +48,7 @@ from chat_lib import Call, Thought
 from cluster import rounds
 from holdfast_client.langgraph import HoldfastSaver, HoldfastStore, answer_chat
 from langgraph_lib import thread_of
-from parity import RAN, VARIANTS, Difference, Row, Subject, compare, tool
+from parity import RAN, VARIANTS, Difference, Row, Subject, compare, look, pay, refund
 
 VARIANT = "variant"
 CARD = "4111 1111 1111 1111"
@@ -113,24 +113,6 @@ class Model(BaseChatModel):
 def side_model(*parts):
     """A model besides the row's own, which always gives this response."""
     return Model(respond=lambda prompt: (RAN.append(f"side model {prompt[1:]}"), parts)[1])
-
-
-@tool
-def pay() -> str:
-    """A tool."""
-    return "paid"
-
-
-@tool
-def refund(cents: int = 1) -> str:
-    """A tool."""
-    return f"refunded {cents}"
-
-
-@tool
-def look(place: str = "here") -> str:
-    """A tool."""
-    return f"seen {place}"
 
 
 @lc.tool("pay")

@@ -19,7 +19,7 @@ from pydantic_ai.ui.vercel_ai.response_types import SourceUrlChunk
 
 from chat_lib import Call, Thought
 from holdfast_client.pydantic_ai import HoldfastDurability, answer_chat, write_draft
-from parity import VARIANTS, Difference, Row, Subject, compare, tool
+from parity import VARIANTS, Difference, Row, Subject, compare, look, pay, refund, tool
 
 VARIANT = "variant"
 PNG = ai.BinaryImage(b"\x89PNG", media_type="image/png")
@@ -90,21 +90,6 @@ class Model(FunctionModel):
             return
         async with super().request_stream(messages, settings, parameters, context) as stream:
             yield stream
-
-
-@tool
-def pay() -> str:
-    return "paid"
-
-
-@tool
-def refund(cents: int = 1) -> str:
-    return f"refunded {cents}"
-
-
-@tool
-def look(place: str = "here") -> str:
-    return f"seen {place}"
 
 
 async def ignore(_, events):

@@ -96,7 +96,7 @@ export class Crew {
 
   #spawn(program, file) {
     const words = [program, join(import.meta.dirname, file), this.#server.address().port]
-    const PYTHONPATH = join(TOP, 'clients/python/src')
+    const PYTHONPATH = ['src', 'tests'].map((folder) => join(TOP, 'clients/python', folder)).join(':')
     const env = { ...BARE_ENV, PYTHONPATH, HOLDFAST_ENDPOINTS: this.#cluster.endpoints.join() }
     return spawn('setpriv', ['--pdeathsig=KILL', ...words], { env, stdio: ['pipe', 'ignore', 'inherit'] })
   }

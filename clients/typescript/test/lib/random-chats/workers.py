@@ -20,7 +20,8 @@ from langchain_core.messages import AIMessageChunk
 from langchain_core.outputs import ChatGenerationChunk
 from pydantic_ai.models.function import DeltaToolCall, FunctionModel
 
-from holdfast_client import AsyncHoldfast, flag_outage, langgraph, pydantic_ai
+from chat_lib import wait_for_provider
+from holdfast_client import AsyncHoldfast, langgraph, pydantic_ai
 
 current_task = ContextVar("current_task")
 numbers = itertools.count()
@@ -106,15 +107,6 @@ class ModelOfGraph(BaseChatModel):
             yield ChatGenerationChunk(message=chunk)
 
 
-@wrap_model_call
-async def wait_for_provider(request, call):
-    try:
-        return await call(request)
-    except Exception as error:
-        flag_outage(error)
-        raise
-
-
 hf = AsyncHoldfast()
 agent = ai.Agent(
     FunctionModel(stream_function=stream_of_agent),
@@ -127,7 +119,7 @@ agent = ai.Agent(
 graph = create_agent(
     ModelOfGraph(),
     [look, pay],
-    middleware=[wait_for_provider, HumanInTheLoopMiddleware({"pay": True})],
+    middleware=[wrap_model_call(wait_for_provider), HumanInTheLoopMiddleware({"pay": True})],
     checkpointer=langgraph.HoldfastSaver(hf),
 )
 
