@@ -188,21 +188,40 @@ describe('outages', { concurrency: 12 }, () => {
   })
 })
 
-test('a page keeps the answer so far through short tries of a waiting task, and follows one that goes on', async () => {
-  const draft = (id, ...parts) => ({ type: 'draft', id, from: 0, parts })
-  const start = { type: 'start', messageId: 't' }
-  const call = { type: 'tool-input-available', toolCallId: 'c', toolName: 'pay', input: {} }
-  const waits = { type: 'task', task: { id: 't', status: 'queued', error: { type: 'outage' } } }
-  const sent = []
-  async function* frames() {
-    const tries = ['second', 'third'].flatMap((id) => [waits, draft(id, start, call), draft(id)])
-    for (const frame of [draft('first', start, call), draft('first'), ...tries, waits, draft('lasting', start)]) {
-      sent.push(frame.id)
-      yield frame
+const draft = (id, ...parts) => ({ type: 'draft', id, from: 0, parts })
+const start = { type: 'start', messageId: 't' }
+const callOf = (toolCallId) => ({ type: 'tool-input-available', toolCallId, toolName: 'pay', input: {} })
+const waits = { type: 'task', task: { id: 't', status: 'queued', error: { type: 'outage' } } }
+
+/** Returns the chunks that a page gets before it begins again, and the last frame that it has read by then. */
+async function untilObsolete(frames, beforeFrame = () => {}) {
+  let last
+  async function* send() {
+    for (last of frames) {
+      beforeFrame()
+      yield last
     }
     await new Promise(() => {})
   }
-  const chunks = chunksOf({ task_id: 't', after_seq: 0 }, false, frames(), undefined, [], () => {})
-  const results = [await chunks.next(), await chunks.next(), await chunks.next()].map(({ value }) => value)
-  assert.deepEqual([results, sent.at(-1)], [[start, call, { type: 'obsolete' }], 'lasting'])
+  const [chunks, received] = [chunksOf({ task_id: 't', after_seq: 0 }, false, send(), undefined, [], () => {}), []]
+  let next
+  while (!(next = await chunks.next()).done) received.push(next.value)
+  assert.deepEqual(next.value, { type: 'obsolete' })
+  return [received, last]
+}
+
+test('a page keeps the answer so far through short tries of a waiting task, and follows one that goes on', async () => {
+  const chunks = [start, callOf('c')]
+  const tries = ['first', 'second', 'third'].flatMap((id) => [draft(id, ...chunks), draft(id), waits])
+  assert.deepEqual(await untilObsolete([...tries, draft('lasting', start)]), [chunks, draft('lasting', start)])
+})
+
+test('a page keeps the answer so far while a try replays its calls', async (t) => {
+  let clock_ms = performance.now()
+  t.mock.method(performance, 'now', () => clock_ms)
+  const chunks = [start, ...['a', 'b', 'c', 'new 1', 'new 2', 'new 3'].map(callOf)]
+  const shown = chunks.slice(0, 4)
+  const slow = chunks.map((chunk, from) => ({ ...draft('slow', chunk), from }))
+  const frames = [draft('first', ...shown), draft('first'), waits, ...slow]
+  assert.deepEqual(await untilObsolete(frames, () => (clock_ms += 600)), [shown, slow.at(-2)])
 })
