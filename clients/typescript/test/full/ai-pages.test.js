@@ -190,6 +190,27 @@ for (const [name, asked] of [
   })
 }
 
+for (const [name, isStale] of [
+  ['the final form of the stopped answer', false],
+  ['the answer of another task', true],
+]) {
+  test(`a page that has loaded the chat before ${name} is ${isStale ? '' : 'not '}outdated`, async (t) => {
+    const app = new App(t, hf)
+    const page = await app.open(['pay'])
+    await app.worker.close()
+    await decide(page, false)
+    const { id } = await app.task(2, Boolean)
+    await hf.tasks.cancel(id)
+    await until(() => page.status === 'ready' && callIn(page.lastMessage).state === 'output-denied')
+    const data = isStale ? messageOf('reminder', 'assistant') : page.lastMessage
+    await hf.sessions.append(app.id, [{ id: `${isStale ? 'other' : id}:${hf.newId()}`, type: 'message', data }])
+    app.startWorker()
+    await page.sendMessage({ text: 'A', messageId: page.messages[0].id })
+    assert.equal(page.error?.status, isStale ? 409 : undefined)
+    await until(() => textOf(page.lastMessage) === (isStale ? 'reminder' : 'A!'))
+  })
+}
+
 test('a second approval of the same call is no error', async (t) => {
   const app = new App(t, hf)
   const pages = [await app.open(['pay']), await app.open()]

@@ -59,10 +59,7 @@ class Snapshot:
             and newest.id == position.following
             and last is not None
             and last.message.get("role") == "assistant"
-            # Otherwise, the application has appended it.
-            and (last.event_id is not None or last.message.get("id") == newest.id)
-            # A failed task is kept longer than later ones, so it may only seem to be the newest.
-            and (newest.status != "failed" or is_left_by(newest.id, last.event_id))
+            and _has_written(newest, last)
         )
         is_busy_elsewhere = task_id not in (None, position.following)
         return Situation(self.state.entries, ends_with_followed, is_busy_elsewhere)
@@ -97,6 +94,19 @@ class Snapshot:
         if len(replaced) == 1 and added and added[0].get("role") == "assistant":
             return self.log.seq_before_last(replaced[0].message)
         return self.log.seq_before(replaced[0].message)
+
+
+def _has_written(newest: TaskRow, last: Entry) -> bool:
+    """Whether the newest answer that is still stored has written the chat's last message."""
+    if is_left_by(newest.id, last.event_id):
+        return True
+    # A failed task is kept longer than later ones, so it may only seem to be the newest.
+    if newest.status == "failed":
+        return False
+    # The application's own messages have no event id. A page names a cancelled task long enough for
+    # others to write.
+    is_own = last.message.get("id") == newest.id
+    return is_own or (last.event_id is not None and newest.status != "cancelled")
 
 
 def _answers_among(tasks: list[TaskRow]) -> list[TaskRow]:
