@@ -139,7 +139,18 @@ static void append_setting(struct buffer *text, const char *name, const json_t *
     }
 }
 
-/* Describe what a PATCH of a member or a namespace has set. Other fields may hold users' data. */
+/* Append the first digits of a token's hashes, which tell the steps of a rotation apart. */
+static void append_hashes(struct buffer *text, const json_t *hashes)
+{
+    for (size_t i = 0; i < json_array_size(hashes); i++) {
+        const char *hash = json_string_value(json_array_get(hashes, i));
+
+        buffer_append_format(text, "%s%.8s", i == 0 ? "sha256:" : ",", hash == NULL ? "" : hash);
+    }
+}
+
+/* Describe what a PATCH of a member, a namespace or a token has set. Other fields may hold users'
+ * data. */
 static void describe_settings(const struct request *request, struct buffer *text)
 {
     static const char *const names[] = {"drained", "role", "mode", "quotas"};
@@ -147,6 +158,7 @@ static void describe_settings(const struct request *request, struct buffer *text
     const char *name;
     json_t *limit;
 
+    append_hashes(text, json_object_get(body, "sha256"));
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         append_setting(text, names[i], json_object_get(body, names[i]));
     }

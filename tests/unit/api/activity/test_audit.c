@@ -12,7 +12,9 @@
 #include "tests/lib/api/api_fixture.h"
 #include "tests/lib/api/jwt_issuer.h"
 
-#define APPEND "{\"create\":{},\"events\":[{\"type\":\"t\",\"data\":1}]}"
+#define APPEND   "{\"create\":{},\"events\":[{\"type\":\"t\",\"data\":1}]}"
+#define OLD_HASH "\"0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef\""
+#define NEW_HASH "\"fedcba9876543210fedcba9876543210fedcba9876543210fedcba9876543210\""
 
 static struct activity *activity;
 static struct recorder recorder;
@@ -221,6 +223,18 @@ static void a_patch_is_audited_with_its_settings_but_not_its_metadata(void **sta
     assert_int_equal(count_audited(f, "\"mode:read-only max_bytes:1024 max_tasks:none\""), 1);
 }
 
+static void a_rotation_is_audited_with_the_beginnings_of_its_hashes(void **state)
+{
+    struct api_fixture *f = *state;
+
+    (void)api_expect(f, "PUT", "/v1/tokens/t", "", "{\"rights\":[],\"sha256\":[" OLD_HASH "]}", 201,
+                     NULL);
+    (void)api_expect(f, "PATCH", "/v1/tokens/t", "", "{\"sha256\":[" NEW_HASH "," OLD_HASH "]}",
+                     200, NULL);
+
+    assert_int_equal(count_audited(f, "\"detail\":\"sha256:fedcba98,01234567\""), 1);
+}
+
 static void refusals_do_not_displace_deletions(void **state)
 {
     struct api_fixture *f = *state;
@@ -275,6 +289,7 @@ int main(void)
         TEST(no_record_has_the_id_of_a_user),
         TEST(actions_on_many_tasks_and_administration_are_audited),
         TEST(a_patch_is_audited_with_its_settings_but_not_its_metadata),
+        TEST(a_rotation_is_audited_with_the_beginnings_of_its_hashes),
         TEST(refusals_do_not_displace_deletions),
         TEST(members_without_a_valid_report_are_missing),
         TEST(parameters_and_rights_are_checked),
