@@ -1,17 +1,37 @@
 // The ways to reach the console, each with an action.
 import assert from 'node:assert/strict'
+import { X509Certificate, hash } from 'node:crypto'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { after, test } from 'node:test'
 
 import { assertClean, launchBrowser, openPage, signIn, visit } from '../lib/browser.js'
 import { startCluster } from '../lib/cluster.js'
-import { buttonOf, shows } from '../lib/page.js'
-import { startNginx } from '../lib/proxies.js'
+import { buttonOf, shows, showsEvent } from '../lib/page.js'
+import { newCertificate, startNginx } from '../lib/proxies.js'
+
+// The browser trusts the key of this certificate, as it would one from a public authority.
+const certificate = newCertificate('public.test')
+const trusted = hash(
+  'sha256',
+  new X509Certificate(certificate).publicKey.export({ type: 'spki', format: 'der' }),
+  'base64',
+)
+const folder = mkdtempSync(join(tmpdir(), 'holdfast-console.'))
+const pem = join(folder, 'public.pem')
+writeFileSync(pem, certificate, { mode: 0o600 })
+after(() => rmSync(folder, { recursive: true }))
 
 // A node accepts any name from other machines, but from its own only with --proxies.
 const [browser, open, secure] = await Promise.all([
-  launchBrowser('--host-resolver-rules=MAP holdfast.test 127.0.0.1', '--no-proxy-server'),
+  launchBrowser(
+    '--host-resolver-rules=MAP *.test 127.0.0.1',
+    '--no-proxy-server',
+    `--ignore-certificate-errors-spki-list=${trusted}`,
+  ),
   startCluster({ flags: ['--proxies', '127.0.0.1'] }),
-  startCluster({ secure: true, flags: ['--proxies', '127.0.0.1'] }),
+  startCluster({ secure: true, flags: ['--proxies', '127.0.0.1', '--tls-cert', pem, '--tls-key', pem] }),
 ])
 after(() => browser.close())
 
@@ -62,6 +82,12 @@ test("a closed cluster works once the browser's warning about its authority is a
   await act(page, secure, 'authority')
 })
 
+test('with --tls-cert, the browser needs no exception', async () => {
+  const page = await openPage(browser, `https://public.test:${secure.nodes[0].api}/`)
+  await signIn(page, secure.token)
+  await act(page, secure, 'public')
+})
+
 test('a token with only write:NS opens at the agents of its namespace, and can act', async () => {
   await secure.api('PUT', '/v1/namespaces/tenant', {})
   const page = await openPage(browser, secure.nodes[0].url, { ignoreHTTPSErrors: true })
@@ -85,4 +111,34 @@ test('the console works behind deploy/nginx.conf', async (t) => {
   })
   await signIn(page, secure.token)
   await act(page, secure, 'nginx')
+})
+
+test('behind a balancer with a path prefix, a live conversation outlasts the failure of each node', async (t) => {
+  const root = `https://holdfast.test:${await startNginx(t, secure, '/tools/holdfast')}/tools/holdfast/`
+  const page = await openPage(browser, root, { ignoreHTTPSErrors: true })
+  const session = '/v1/namespaces/default/sessions/live'
+  const append = (id) =>
+    secure.api('POST', `${session}/events`, { create: {}, events: [{ id, type: 'message', data: id }] })
+  const draft = (id, ...parts) => secure.api('POST', `${session}/drafts/${id}`, { from: 0, parts })
+  await append('question')
+  await signIn(page, secure.token)
+  await visit(page, 'sessions?ns=default&id=live')
+
+  for (const [i, node] of secure.nodes.entries()) {
+    await draft(node.name, 'before')
+    await shows(page.locator('.draft'), /^before$/)
+    await secure.stopNode(node)
+    await draft(node.name, 'before', ' and after')
+    await shows(page.locator('.draft'), /^before and after$/)
+    await append(node.name)
+    await showsEvent(page, i + 2)
+    await secure.startNode(node)
+  }
+
+  assert.deepEqual(await page.locator('.events pre').allTextContents(), ['question', 'n1', 'n2', 'n3'])
+  await act(page, secure, 'prefix')
+  assert.deepEqual(
+    page.record.requests.map((it) => it.url()).filter((url) => !url.startsWith(root)),
+    [],
+  )
 })

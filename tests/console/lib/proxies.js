@@ -3,10 +3,10 @@ import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer, request } from 'node:http'
-import { connect } from 'node:net'
+import { connect, createServer as createTcpServer } from 'node:net'
 import { join } from 'node:path'
 
-import { KEEP_IDLE, takePort, until } from './cluster.js'
+import { KEEP_IDLE, startCluster, takePort, until } from './cluster.js'
 
 const accepts = (port) =>
   new Promise((resolve) => {
@@ -14,10 +14,16 @@ const accepts = (port) =>
     socket.on('error', () => resolve(false))
   })
 
-/** Runs deploy/nginx.conf with other ports and paths until the test `t` ends. Returns its port. */
-export async function startNginx(t, cluster) {
+/** A self-signed certificate and its key, as PEM. */
+export function newCertificate(name) {
+  const words = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=${name} -keyout -`.split(' ')
+  return execFileSync('openssl', [...words, '-addext', `subjectAltName=DNS:${name}`], { stdio: 'pipe' })
+}
+
+/** Runs deploy/nginx.conf with other ports and paths until the test `t` ends, optionally below a prefix. Returns its port. */
+export async function startNginx(t, cluster, prefix) {
   const port = await takePort()
-  const folder = join(cluster.directory, 'nginx')
+  const folder = join(cluster.directory, `nginx-${port}`)
   const site = join(folder, 'site.pem')
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((it) => `${it}_temp_path ${folder}/${it};`)
   const configuration = readFileSync(new URL('../../../deploy/nginx.conf', import.meta.url), 'utf8')
@@ -25,10 +31,10 @@ export async function startNginx(t, cluster) {
     .replace(/^user .*/m, `daemon off; master_process off; pid ${folder}/pid;`)
     .replace(/^http {/m, `http { access_log off; ${paths.join(' ')}`)
     .replace('listen 443', `listen 127.0.0.1:${port}`)
+    .replace(/^ *server {/m, (it) => (prefix ? `${it} rewrite ^${prefix}(/.*)$ $1 last; return 404;` : it))
     .replace(/10\.0\.0\.(\d):7080/g, (_, n) => `127.0.0.1:${cluster.nodes[n - 1].api}`)
-  const certificate = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=holdfast.test'.split(' ')
   mkdirSync(folder)
-  writeFileSync(site, execFileSync('openssl', [...certificate, '-keyout', '-'], { stdio: 'pipe' }))
+  writeFileSync(site, newCertificate('holdfast.test'))
   writeFileSync(join(folder, 'ca.pem'), cluster.ca)
   writeFileSync(join(folder, 'nginx.conf'), configuration)
 
@@ -59,4 +65,48 @@ export async function serveBelow(prefix, node) {
   })
   await once(server.listen(await takePort(), '127.0.0.1').unref(), 'listening')
   return `http://127.0.0.1:${server.address().port}${prefix}`
+}
+
+/**
+ * Starts an open cluster whose nodes reach each other through relays. Its `isolate(node)` silently discards all traffic
+ * between that node and the others, and `heal()` ends that.
+ */
+export async function startDivisibleCluster() {
+  const env = {}
+  const cluster = await startCluster({ env })
+  const silenced = new Set()
+  let isolated
+
+  function relay(caller, node) {
+    const callee = connect(node.peer, '127.0.0.1')
+    let greeting // The first frame has the caller's address.
+    for (const [from, to] of [
+      [caller, callee],
+      [callee, caller],
+    ]) {
+      from.unref().setNoDelay()
+      from.on('error', () => to.destroy()).on('close', () => to.end())
+      from.on('data', (data) => {
+        greeting ??= data
+        if (isolated && (node === isolated || greeting.includes(isolated.advertised))) silenced.add(caller)
+        if (!silenced.has(caller)) to.write(data)
+      })
+    }
+  }
+
+  for (const node of cluster.nodes) {
+    await cluster.stopNode(node)
+    const server = createTcpServer((caller) => relay(caller, node))
+    const port = node.peer
+    node.peer = await takePort()
+    await once(server.listen(port, '127.0.0.1').unref(), 'listening')
+    env.HOLDFAST_PEER_ADVERTISE = node.advertised = `127.0.0.1:${port}`
+    await cluster.startNode(node)
+  }
+  cluster.isolate = (node) => (isolated = node)
+  cluster.heal = () => {
+    isolated = undefined
+    for (const socket of silenced) socket.destroy()
+  }
+  return cluster
 }
