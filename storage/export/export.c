@@ -6,7 +6,6 @@
 #include "base/core/memory.h"
 #include "base/text/grammar.h"
 #include "storage/export/walk.h"
-#include "storage/nouns/idempotency.h"
 #include "storage/nouns/tombstone.h"
 #include "storage/state/expiry.h"
 #include "storage/state/item_record.h"
@@ -247,23 +246,6 @@ static enum status take_tombstone(void *data, struct slice key, struct slice pay
     return export_walk_add(walk, &record);
 }
 
-static enum status take_answer(void *data, struct slice key, struct slice payload)
-{
-    struct import_record record = {.kind = IMPORT_ANSWER, .answer.stored = payload};
-    struct idempotency_record stored;
-    struct export_walk *walk = data;
-    uint64_t namespace_id;
-    enum status status = key_parse_id_name(key, KEY_IDEMPOTENCY, &namespace_id, &record.answer.key)
-                             ? idempotency_decode(payload, &stored)
-                             : STATUS_CORRUPT;
-
-    if (status != STATUS_OK || view_has_expired(walk->view, stored.expires_at_ms)) {
-        return status;
-    }
-    record.answer.expires_at_ms = stored.expires_at_ms;
-    return export_walk_add(walk, &record);
-}
-
 /* --- Full and filtered exports --- */
 
 static enum status add_everything(struct export_walk *walk)
@@ -289,7 +271,7 @@ static enum status add_everything(struct export_walk *walk)
     if (status == STATUS_OK) {
         status = add_all(walk, KEY_TOMBSTONE, take_tombstone);
     }
-    return status == STATUS_OK ? add_all(walk, KEY_IDEMPOTENCY, take_answer) : status;
+    return status == STATUS_OK ? export_walk_answers(walk) : status;
 }
 
 static int compare_slices(const void *a, const void *b)

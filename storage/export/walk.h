@@ -1,5 +1,4 @@
-/* The state of an export in progress, shared by export.c and export_sessions.c. Private to this
- * folder. */
+/* The state of an export in progress, shared by export*.c. Private to this folder. */
 #ifndef HOLDFAST_STORAGE_EXPORT_WALK_H
 #define HOLDFAST_STORAGE_EXPORT_WALK_H
 
@@ -28,6 +27,11 @@ MUST_USE enum status export_walk_add(struct export_walk *walk, const struct impo
 typedef enum status (*export_take_cb)(void *data, struct slice key, struct slice payload);
 MUST_USE enum status export_walk_records(struct view *view, struct key prefix, export_take_cb take,
                                          void *data);
+
+/* export_answers.c */
+
+/* Append the stored responses, without the results that describe deleted data. */
+MUST_USE enum status export_walk_answers(struct export_walk *walk);
 
 /* export_sessions.c */
 

@@ -221,6 +221,11 @@ enum status idempotency_decode(struct slice payload, struct idempotency_record *
     return row_decode(&format, payload, record);
 }
 
+void idempotency_encode(const struct idempotency_record *record, struct buffer *payload)
+{
+    row_encode(&format, record, payload);
+}
+
 /* --- Imported answers --- */
 
 /* Only what succeeded is remembered. */

@@ -29,6 +29,7 @@ struct idempotency_record {
 
 /* The record with this payload, from which it borrows. STATUS_CORRUPT, STATUS_UNSUPPORTED. */
 MUST_USE enum status idempotency_decode(struct slice payload, struct idempotency_record *record);
+void idempotency_encode(const struct idempotency_record *record, struct buffer *payload);
 
 /* STATUS_NOT_FOUND: none, or it has expired at @now_ms. */
 MUST_USE enum status idempotency_find(struct txn *txn, uint64_t namespace_id, struct slice key,

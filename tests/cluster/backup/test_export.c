@@ -5,10 +5,12 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 
 #include <cmocka.h>
 
+#include "storage/export/line.h"
 #include "tests/lib/base/command_line.h"
 #include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/cluster.h"
@@ -113,6 +115,94 @@ static void the_command_writes_private_files_and_streams(void **state)
     f->passed = true;
 }
 
+#define TASK_OF(user) "{\"agent_id\":\"a\",\"user_id\":\"" user "\"}"
+#define TITLE(text)   "\"metadata\":{\"title\":\"" text "\"}"
+#define PUT_OF(user)  "{\"method\":\"PUT\",\"path\":\"items/" user "?user_id=" user "\",\"body\":1}"
+
+/* The word "secret" marks what is deleted or erased. */
+static const struct {
+    const char *method;
+    const char *path;
+    const char *body;
+    unsigned status;
+    unsigned repeated; /* The status after an export and an import. */
+} writes[] = {
+    {"PUT", "sessions/kept", "{\"user_id\":\"bob\"," TITLE("public") "}", 201, 201},
+    {"POST", "tasks", "{\"tasks\":[" TASK_OF("bob") "]}", 201, 201},
+    {"PUT", "sessions/deleted", "{" TITLE("secret") "}", 201, 204},
+    {"PUT", "items/@session/deleted/secret", "1", 201, 204},
+    {"DELETE", "sessions/deleted", NULL, 204, 204},
+    {"PUT", "sessions/expired", "{\"ttl_ms\":1," TITLE("secret") "}", 201, 204},
+    {"PUT", "sessions/erased", "{\"user_id\":\"secret\"}", 201, 204},
+    {"PUT", "items/note?user_id=secret", "1", 201, 204},
+    {"POST", "tasks", "{\"tasks\":[" TASK_OF("secret") "]}", 201, 204},
+    {"PUT", "schedules/daily", "{\"cron\":\"0 0 1 1 *\",\"task\":" TASK_OF("secret") "}", 201, 204},
+    {"POST", "transactions", "{\"ops\":[" PUT_OF("secret") "," PUT_OF("bob") "]}", 200, 200},
+};
+
+static void send_writes(struct fixture *f, bool is_repeated)
+{
+    struct http_client client = cluster_client(&f->cluster.nodes[0]);
+    char headers[64];
+    char target[128];
+
+    for (size_t i = 0; i < sizeof writes / sizeof *writes; i++) {
+        (void)snprintf(headers, sizeof headers, "Idempotency-Key: write-%zu\r\n", i);
+        (void)snprintf(target, sizeof target, "/v1/namespaces/shop/%s", writes[i].path);
+        expect(&f->answer, &client, is_repeated ? writes[i].repeated : writes[i].status,
+               writes[i].method, target, headers, writes[i].body);
+    }
+    http_client_close(&client);
+}
+
+/* The number of stored responses in an export of node 0 that contain @word. */
+static unsigned count_responses(struct fixture *f, const char *word)
+{
+    struct export_parser parser = {.n_used = 0};
+    struct export_refusal refusal;
+    struct export_line line;
+    unsigned n = 0;
+
+    get(f, 0, NULL, 200);
+    for (struct slice rest = buffer_slice(&f->answer.response.body); rest.size > 0;) {
+        const struct slice *stored = &line.record.answer.stored;
+
+        assert_int_equal(export_line_parse(&parser, export_text_next(&rest), &line, &refusal),
+                         STATUS_OK);
+        n += line.kind == EXPORT_LINE_RECORD && line.record.kind == IMPORT_ANSWER &&
+             memmem(stored->data, stored->size, word, strlen(word)) != NULL;
+    }
+    export_parser_close(&parser);
+    return n;
+}
+
+static void stored_responses_lack_deleted_data_and_still_prevent_a_repetition(void **state)
+{
+    struct fixture *f = *state;
+    const char *directory = f->cluster.directory;
+    const unsigned port = f->cluster.nodes[0].api_port;
+
+    assert_true(command_line_run(&f->cli, "-e 127.0.0.1:%u namespace create shop", port));
+    send_writes(f, false);
+    assert_true(count_responses(f, "secret") >= 5);
+    assert_true(
+        command_line_run(&f->cli, "-e 127.0.0.1:%u -n shop user delete secret --wait", port));
+    assert_int_equal(count_responses(f, "secret"), 0);
+    assert_int_equal(count_responses(f, "public"), 1);
+    assert_int_equal(count_responses(f, "bob"), 3);
+
+    assert_true(command_line_run(&f->cli, "-e 127.0.0.1:%u namespace export shop %s/shop.zst", port,
+                                 directory));
+    assert_true(command_line_run(
+        &f->cli, "-e 127.0.0.1:%u namespace import shop %s/shop.zst --replace", port, directory));
+    send_writes(f, true);
+    assert_int_equal(answer_integer(&f->answer, "results[0].status"), 204);
+    assert_int_equal(answer_integer(&f->answer, "results[1].status"), 201);
+    get(f, 0, NULL, 200);
+    assert_int_equal(export_text_count(buffer_slice(&f->answer.response.body), "secret"), 0);
+    f->passed = true;
+}
+
 static void make_token(struct fixture *f, const char *arguments, char headers[128])
 {
     assert_true(command_line_run(&f->cli, "-e 127.0.0.1:%u -o json token create %s",
@@ -145,6 +235,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(every_node_exports_every_kind),
         TEST(the_command_writes_private_files_and_streams),
+        TEST(stored_responses_lack_deleted_data_and_still_prevent_a_repetition),
         TEST(an_export_needs_the_right_backup_and_is_audited),
     };
 

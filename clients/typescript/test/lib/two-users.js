@@ -14,6 +14,10 @@ import { erase } from './integrations.js'
 export const SECRET = 'my diagnosis'
 const HERS = new RegExp(`\\bada\\b|${SECRET}`)
 
+/** A stored response has its texts unchanged, between binary fields. */
+const decoded = (line) =>
+  line.replace(/(?<="stored_base64":)"([^"]*)"/, (_, base64) => JSON.stringify(atob(base64).replace(/[^ -~]/g, ' ')))
+
 /** The lines of an export, without its header and its end. */
 export async function exportOf({ endpoints, namespace, token = '', ca = '' }) {
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-export.'))
@@ -22,7 +26,7 @@ export async function exportOf({ endpoints, namespace, token = '', ca = '' }) {
   const cli = join(dirname(process.env.HOLDFASTD), 'holdfast')
   try {
     await promisify(execFile)(cli, ['namespace', 'export', namespace, file], { env })
-    return readFileSync(file, 'utf8').trimEnd().split('\n').slice(1, -1)
+    return readFileSync(file, 'utf8').trimEnd().split('\n').slice(1, -1).map(decoded)
   } finally {
     rmSync(directory, { recursive: true })
   }
