@@ -50,6 +50,7 @@ declare global {
 	/** A node of the document, with the shape that it was last drawn from. */
 	type Mounted = { node: Element | Text; shape?: import('./core/dom.js').Shape; children: Map<string, Mounted> }
 	type Params = Record<string, string | number | boolean | null | undefined>
+	type Init = RequestInit & { headers?: Values }
 	type Values = Record<string, string>
 	type Route = { screen: string; ns: string; params: Record<string, string | undefined> }
 	type Failure = import('./core/http.js').Failure
@@ -69,7 +70,7 @@ declare global {
 declare global {
 	/** A tone is a class of styles/base.css. A value of null is a gap in the line. */
 	type Series = { tone: string; name: string; values: (number | null)[] }
-	/** The style is `number`, `action`, `short` (not wrapped) or `wide`. A column that is false is left out. */
+	/** The style is `number`, `action`, `short` (not wrapped), `wide`, or for a minimum width `word`, `name` or `id`. A column that is false is left out. */
 	type Column<Row> = [title: string, cell: (row: Row) => Child, style?: string] | false
 	type ListState<Row> = Pick<List<Row>, 'key' | 'data' | 'failure' | 'changes'>
 
@@ -94,6 +95,9 @@ declare global {
 	/** Of a button. `key` is the item that the right is needed for, and `name` is for screen readers. */
 	type Look = { right: string; key?: string; style?: string; name?: string }
 
+	/** Gets the current row, and the fields that the user has edited. */
+	type Describe<Row> = (row: Row, edits: Partial<Values>) => Confirmation
+
 	interface Confirmation {
 		title: string
 		ns: string | null
@@ -102,8 +106,12 @@ declare global {
 		/** The label of the button. */
 		verb: string
 		command: string
-		/** Returns the report of its success, or throws a Failure. */
+		/** Returns the report of its success, or throws a Failure. After a 412, the dialog asks again. */
 		run: () => Promise<string>
+		/** The facts that the user agrees to, compared as JSON. If they change, the dialog asks again. */
+		basis?: unknown
+		/** Why the action is no longer possible. */
+		obstacle?: string | null
 		fields?: Child
 		/** What the user has to type, for an action that is hard to undo. */
 		typed?: string
@@ -144,10 +152,25 @@ declare global {
 		/** How it ended, unless it is complete. */
 		ending?: string
 	}
+
+	/** What is known about an event. Events do not change, so each is parsed once. */
+	interface EventRow {
+		message: Message | null
+		isError: boolean
+		/** The ids of messages. */
+		removes: string[]
+		isOpen?: boolean
+		isWhole?: boolean
+		drawn?: { message?: Message | null; note?: string; isPast: boolean; shape: Child }
+	}
 }
 
 // screens/
 declare global {
+	/** What the clients store about one failed execution of a step. */
+	type FailureNote = { step?: string; error?: StepRecord['error']; final?: boolean; discarded?: boolean }
+	type StepEntry = StepRecord & { failures: (StepRecord & FailureNote)[]; isMissing?: boolean }
+	type Steps = { entries: StepEntry[]; failures: number; hasOutcomes: boolean }
 	type Contents = { main: Child; panel?: Child }
 	type Concern = { id: string; tone: string; text: Child; remedy?: Child }
 

@@ -1,8 +1,12 @@
 // Actions on an agent or a schedule.
-import { choice, command, count, duration, field, icon, isAhead, pathIn, write } from '../kit.js'
+import { Failure, choice, clock, command, count, duration, field, getBody, icon, isAhead, muted, pathIn, write } from '../kit.js'
 import { actionButton, confirmAction, directAction } from './action.js'
 
 const PAUSE_MINUTES = [5, 15, 60, 360, 1440]
+const LIMITS = /** @type {const} */ ([['max_running', 'Tasks at a time'], ['max_starts_per_minute', 'Starts per minute']])
+
+/** @type {Fn.confirmForAgent} */
+export const confirmForAgent = (ns, agent, describe) => confirmAction(agent, () => getBody(pathIn(ns, 'agents', agent.id)), describe)
 
 /** @param {string} ns @param {Agent} agent */
 export function resumeButton(ns, { id }, style = '') {
@@ -15,11 +19,15 @@ export function resumeButton(ns, { id }, style = '') {
 /** @param {string} ns @param {Agent} agent */
 export function pauseButton(ns, agent) {
 	if (isAhead(agent.paused_until)) return resumeButton(ns, agent)
-	/** @type {(values: Values) => Confirmation} */
-	const describe = ({ time }) => ({
+	/** @type {Describe<Agent>} */
+	const describe = ({ paused_until }, { time = '15m' }) => ({
 		title: `Pause ${agent.id}`,
 		ns,
-		text: ['No task starts during the pause, and no suspended task resumes. Running tasks continue, and new ones wait.'],
+		text: [
+			'No task starts during the pause, and no suspended task resumes. Running tasks continue, and new ones wait.',
+			isAhead(paused_until) && `This replaces its present pause, which lasts until ${clock(paused_until)} UTC.`
+		],
+		basis: isAhead(paused_until) && paused_until,
 		fields: choice('Pause for', 'time', '15m', PAUSE_MINUTES.map(it => [`${it}m`, duration(it * 60_000)])),
 		verb: 'Pause',
 		command: command(ns, 'agent set', [agent.id], { pause: time }),
@@ -28,18 +36,15 @@ export function pauseButton(ns, agent) {
 			return `${agent.id} is paused.`
 		}
 	})
-	return [actionButton([icon('pause'), 'Pause…'], { right: `write:${ns}` }, () => confirmAction(describe, { time: '15m' }))]
+	return [actionButton([icon('pause'), 'Pause…'], { right: `write:${ns}` }, () => confirmForAgent(ns, agent, describe))]
 }
 
 /** @param {string} ns @param {Agent} agent */
 export function limitButton(ns, agent, label = 'Limit…', style = '') {
-	/** @type {Values} */
-	const before = { max_running: String(agent.max_running ?? ''), max_starts_per_minute: String(agent.max_starts_per_minute ?? '') }
-	const limit = (/** @type {string} */ label, /** @type {string} */ name) =>
-		field(label, { name, value: before[name], type: 'number', min: 1, placeholder: 'No limit' })
-	/** @type {(values: Values) => Confirmation} */
-	function describe(values) {
-		const limits = Object.entries(values).map(([name, it]) => /** @type {const} */ ([name, it ? Number(it) : null]))
+	/** @type {Describe<Agent>} */
+	function describe(agent, edits) {
+		const edited = LIMITS.filter(([name]) => name in edits)
+		const limits = edited.map(([name]) => /** @type {const} */ ([name, edits[name] ? Number(edits[name]) : null]))
 		const flags = limits.map(([name, it]) => [name.replaceAll('_', '-'), it ?? 'none'])
 		return {
 			title: `Limit ${agent.id}`,
@@ -48,16 +53,18 @@ export function limitButton(ns, agent, label = 'Limit…', style = '') {
 				`The limits apply to all its workers together. It has ${count(agent.running, 'running task')} now, and a lower limit stops none.`,
 				'A suspended task does not count as running. Each retry, and each return from a suspension, counts as a start.'
 			],
-			fields: [limit('Tasks at a time', 'max_running'), limit('Starts per minute', 'max_starts_per_minute')],
+			basis: edited.map(([name]) => agent[name]),
+			fields: LIMITS.map(([name, label]) => field([label, name in edits && muted(` · present limit: ${agent[name] ?? 'none'}`)], { name, defaultValue: agent[name], type: 'number', min: 1, placeholder: 'No limit' })),
 			verb: 'Set limits',
 			command: command(ns, 'agent set', [agent.id], Object.fromEntries(flags)),
 			async run() {
+				if (limits.length === 0) throw new Failure(400, { detail: 'Change a limit first' })
 				await write('PATCH', pathIn(ns, 'agents', agent.id), Object.fromEntries(limits))
 				return `The limits of ${agent.id} are set.`
 			}
 		}
 	}
-	return actionButton(label, { right: `write:${ns}`, style }, () => confirmAction(describe, before))
+	return actionButton(label, { right: `write:${ns}`, style }, () => confirmForAgent(ns, agent, describe))
 }
 
 /** @param {string} ns @param {Schedule} schedule */

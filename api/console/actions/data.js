@@ -1,36 +1,21 @@
 // Deleting a session or an item. If-Match spares one that has changed since it was shown.
-import { ago, asFailure, bodyOf, bytes, command, count, exact, get, pathIn, write } from '../kit.js'
+import { ago, bytes, command, count, exact, getBody, getNamed, pathIn, write } from '../kit.js'
 import { actionButton, confirmAction } from './action.js'
 
-/**
- * After a refusal, the dialog describes the current row, which the next try deletes.
- * @template {{ revision: number }} Row @param {string} path @param {string} name @param {Row} row
- * @param {() => Promise<Row | undefined>} readAgain @param {(row: Row) => Omit<Confirmation, 'run' | 'typed'>} describe
- */
-function confirmDeletion(path, name, row, readAgain, describe) {
-	async function run() {
-		try {
-			await write('DELETE', path, undefined, row.revision)
-			return `${exact(name)} is deleted.`
-		} catch (error) {
-			const failure = asFailure(error)
-			if (failure.status !== 412) throw failure
-			const current = await readAgain()
-			if (!current) return `${exact(name)} no longer exists.`
-			row = current
-			failure.message = 'It has changed since it was shown, so it was not deleted. To delete it as it is now, confirm again.'
-			throw failure
-		}
-	}
-	confirmAction(() => ({ ...describe(row), typed: name, run }))
-}
+/** @type {Fn.confirmDeletion} */
+const confirmDeletion = (path, name, row, readAgain, describe) =>
+	confirmAction(row, readAgain, row => ({
+		...describe(row),
+		typed: name,
+		basis: row.revision,
+		run: () => write('DELETE', path, undefined, row.revision).then(() => `${exact(name)} is deleted.`)
+	}))
 
 /** @param {string} ns @param {Session} session */
 export function deleteSessionButton(ns, session) {
 	const path = pathIn(ns, 'sessions', session.id)
-	const readAgain = async () => bodyOf(await get(path))
 	const open = () =>
-		confirmDeletion(path, session.id, session, readAgain, ({ id, revision, event_count }) => ({
+		confirmDeletion(path, session.id, session, () => getBody(path), ({ id, revision, event_count }) => ({
 			title: `Delete the session ${id}`,
 			ns,
 			text: [
@@ -46,11 +31,7 @@ export function deleteSessionButton(ns, session) {
 /** @param {string} ns @param {Item} item */
 export function deleteItemButton(ns, item) {
 	const { key } = item
-	async function readAgain() {
-		/** @type {Page<Item>} */
-		const { items } = await bodyOf(await get(pathIn(ns, 'items'), { prefix: key, limit: 1 }))
-		return items.find(it => it.key === key)
-	}
+	const readAgain = () => getNamed(pathIn(ns, 'items'), 'key', key)
 	const open = () =>
 		confirmDeletion(pathIn(ns, 'items', key), key, item, readAgain, ({ revision, size_bytes, updated_at }) => ({
 			title: `Delete the item ${exact(key)}`,

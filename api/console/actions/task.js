@@ -1,6 +1,15 @@
 // Actions on one task.
-import { Failure, command, count, field, h, isAhead, pathIn, write } from '../kit.js'
+import { Failure, command, count, field, getBody, h, isAhead, pathIn, write } from '../kit.js'
 import { actionButton, confirmAction, directAction } from './action.js'
+
+export const STORED_OUTCOMES = "A parent that has stored its children's outcomes gets the same ones again, so a repaired child changes nothing for it."
+
+/** @type {Fn.confirmForTask} */
+const confirmForTask = (ns, task, describe) =>
+	confirmAction(task, () => getBody(pathIn(ns, 'tasks', task.id)), (task, edits) => ({
+		...describe(task, edits),
+		obstacle: task.ended_at && `This task has ended with the status ${task.status}`
+	}))
 
 /** The value is sent as it was typed, so that long numbers keep their digits. @param {string} name @param {string} value */
 function signalBody(name, value) {
@@ -21,18 +30,19 @@ function effectOfSignal(name, { suspended_on, children }) {
 /** @param {string} ns @param {Task} task */
 function signalButton(ns, task) {
 	const { id, suspended_on } = task
-	/** @type {(values: Values) => Confirmation} */
-	function describe(values) {
-		// A wait's own name can end with a space.
-		const name = values.name === suspended_on ? values.name : values.name.trim()
-		const value = values.value.trim() || 'null'
+	/** @type {Describe<Task>} */
+	function describe(task, edits) {
+		const name = edits.name?.trim() ?? suspended_on ?? ''
+		const value = edits.value?.trim() || 'null'
+		const effect = effectOfSignal(name, task)
 		return {
 			title: `Send a signal to ${id}`,
 			ns,
 			text: ['Only the first signal with a name counts, and it cannot be taken back.'],
+			basis: effect,
 			fields: [
 				field('Name', { name: 'name', value: suspended_on, required: true }), field('Value (JSON)', { name: 'value', placeholder: 'null' }),
-				h('p', effectOfSignal(name, task))
+				h('p', effect)
 			],
 			verb: 'Send signal',
 			command: command(ns, 'task signal', [id, name, value]),
@@ -42,7 +52,7 @@ function signalButton(ns, task) {
 			}
 		}
 	}
-	const open = () => confirmAction(describe, { name: suspended_on ?? '', value: '' })
+	const open = () => confirmForTask(ns, task, describe)
 	return actionButton('Send signal…', { right: `write:${ns}`, style: suspended_on ? 'primary' : '' }, open)
 }
 
@@ -59,36 +69,39 @@ const effectOfCancel = ({ status, steps, children, parent, blocks }) => [
 /** @param {string} ns @param {Task} task */
 function cancelButton(ns, task) {
 	const { id } = task
-	/** @type {() => Confirmation} */
-	const describe = () => ({
+	/** @type {Describe<Task>} */
+	const describe = task => ({
 		title: `Cancel the task ${id}`,
 		ns,
 		text: effectOfCancel(task),
+		basis: [task.status, task.steps > 0, task.children > 0],
 		verb: 'Cancel task',
 		isHarmful: true,
 		command: command(ns, 'task cancel', [id]),
 		async run() {
-			const { status } = await write('POST', pathIn(ns, 'tasks', id, 'cancel'))
+			// The revision of an active task changes too often to be a condition.
+			const isIdle = task.status === 'queued' && !task.children
+			const { status } = await write('POST', pathIn(ns, 'tasks', id, 'cancel'), undefined, isIdle ? task.revision : undefined)
 			if (status === 'running') return `The worker of ${id} was asked to stop.`
 			return status === 'cancelled' ? `${id} is cancelled.` : `${id} has already ${status}.`
 		}
 	})
-	return actionButton('Cancel task…', { right: `write:${ns}` }, () => confirmAction(describe))
+	return actionButton('Cancel task…', { right: `write:${ns}` }, () => confirmForTask(ns, task, describe))
 }
 
-/** @param {string} ns @param {Task} task */
-export function taskButtons(ns, task) {
+/** @type {Fn.taskButtons} */
+export function taskButtons(ns, task, hasOutcomes) {
 	const { id, status } = task
 	const retry = (/** @type {string} */ label, /** @type {string} */ outcome, /** @type {object | undefined} */ fields) =>
 		directAction(`retry ${id}`, label, { right: `write:${ns}`, style: 'primary' }, async () => {
-			await write('POST', pathIn(ns, 'tasks', id, 'retry'), fields)
-			return `${id} ${outcome}.`
+			await write('POST', pathIn(ns, 'tasks', id, 'retry'), fields, task.revision)
+			return `${id} ${outcome}.${hasOutcomes ? ` ${STORED_OUTCOMES}` : ''}`
 		})
 	if (status === 'succeeded') return null
 	if (status === 'cancelled' && task.attempts?.some(it => it.error?.type === 'effects-kept'))
 		return h('p.detail', 'It committed its effects after it was cancelled, so it cannot be retried.')
 	if (status === 'failed' || status === 'cancelled')
-		return h('div.tools', retry('Retry', task.steps ? 'continues after its stored steps' : 'starts over', undefined))
+		return h('div.tools', retry('Retry', task.steps ? 'continues after its stored steps' : 'starts over', undefined), hasOutcomes && h('p.detail', STORED_OUTCOMES))
 	return h(
 		'div.tools',
 		status === 'queued' && !task.suspended_on && isAhead(task.run_at) && retry('Run now', 'is due now', { now: true }),

@@ -85,7 +85,7 @@ class Answer {
 	}
 }
 
-/** The parts of each answer, with the id of its first draft. @param {Map<string, unknown[]>} drafts */
+/** @type {Fn.answersIn} */
 export function answersIn(drafts) {
 	const continued = (/** @type {unknown[]} */ draft) => stringOf(draft[0], 'continues')
 	return [...drafts]

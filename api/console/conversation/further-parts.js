@@ -9,10 +9,7 @@ function withEdit(data, edit) {
 	return { ...Object(data), parts: edited.flatMap(it => (Array.isArray(it) ? old.slice(it[0], it[0] + it[1]) : [it])) }
 }
 
-/**
- * Undefined unless the event has further parts. Each refresh reads only the new ones.
- * @param {string} ns @param {string} session @param {SessionEvent} event
- */
+/** @type {Fn.withFurtherParts} */
 export function withFurtherParts(ns, session, event) {
 	const prefix = `ai-answers/${session}/${event.id}/`
 	if (event.type !== 'partial_message' || !may(`read:${ns}`, prefix)) return undefined

@@ -15,11 +15,13 @@ const ROLES = new Map([
 const INCOMPLETE = /:[\da-f]{8}-[\da-f]{4}-7[\da-f-]{21}$/
 const ENDINGS = new Map([['length', 'Cut off at the token limit'], ['content-filter', 'Cut off by a content filter']])
 
+/** @type {Badge} */
+export const AWAITING = ['warn', 'Awaiting approval']
 /** @type {Map<string, Badge>} The states of a tool call in the AI SDK. */
 const STATES = new Map([
 	['input-streaming', ['info', 'Called']],
 	['input-available', ['info', 'Called']],
-	['approval-requested', ['warn', 'Awaiting approval']],
+	['approval-requested', AWAITING],
 	['output-available', ['good', 'Completed']],
 	['output-error', ['bad', 'Failed']]
 ])
@@ -28,10 +30,10 @@ const STATES = new Map([
 export const memberOf = (value, name) => (typeof value === 'object' && value ? Reflect.get(value, name) : undefined)
 /** @param {unknown} value */
 export const isString = value => typeof value === 'string'
-/** The first of these members that is a string. @param {unknown} value @param {string[]} names */
+/** @type {Fn.stringOf} */
 export const stringOf = (value, ...names) => names.map(name => memberOf(value, name)).find(isString)
 
-/** @param {string} state @param {unknown} [isApproved] @returns {Badge[]} */
+/** @type {Fn.statesOf} */
 export function statesOf(state, isApproved) {
 	if (isApproved === false || state === 'output-denied') return [['bad', 'Denied']]
 	/** @type {Badge[]} */
@@ -39,7 +41,7 @@ export function statesOf(state, isApproved) {
 	return isApproved === true ? [['good', 'Approved'], ...outcome] : outcome
 }
 
-/** @param {unknown} value @param {string} type @returns {Part[] | undefined} */
+/** @type {Fn.toolOf} */
 function toolOf(value, type) {
 	const state = stringOf(value, 'state')
 	const name = state && type.startsWith('tool-') ? type.slice('tool-'.length) : stringOf(memberOf(value, 'function') ?? value, 'toolName', 'tool_name', 'name')
@@ -63,7 +65,7 @@ function fileOf(value, type) {
 	return { kind: 'other', label, text: [find('filename'), mediaType, link].filter(Boolean).join(' · '), image }
 }
 
-/** The parts in the first of these members that has any. @param {unknown} value @param {string[]} names @param {TextPart['kind']} [kind] */
+/** The parts in the first of these members that has any. @type {Fn.contentOf} */
 function contentOf(value, names, kind) {
 	for (const name of names) {
 		const parts = partsOf(memberOf(value, name), kind)
@@ -72,7 +74,7 @@ function contentOf(value, names, kind) {
 	return []
 }
 
-/** @param {unknown} value A message, a part, or a list of parts. @param {TextPart['kind']} kind Of its texts. @returns {Part[]} */
+/** @type {Fn.partsOf} */
 export function partsOf(value, kind = 'text') {
 	if (isString(value)) return value ? [{ kind, text: value }] : []
 	if (Array.isArray(value)) return value.flatMap(it => partsOf(it, kind))
@@ -101,14 +103,14 @@ function endingOf({ id }, data) {
 	return memberOf(data, 'stopped') === true ? 'Stopped' : ENDINGS.get(stringOf(data, 'finish_reason') ?? '')
 }
 
-/** Null if the event holds something else. @param {SessionEvent} event @param {unknown} data @returns {Message | null} */
+/** @type {Fn.messageOf} */
 export function messageOf(event, data) {
 	const { type } = event
 	if (type === 'state' || Array.isArray(data)) return null
 	const role = stringOf(data, 'role') ?? ROLES.get(stringOf(data, 'type') ?? '')
 	const error = errorOf(data)
 	const parts = partsOf(data).filter(it => it.kind !== 'text' || it.text !== error)
-	const hasText = isString(data) || isString(stringOf(data, 'text', 'content'))
+	const hasText = isString(data) || isString(stringOf(data, 'text', 'content') ?? stringOf(memberOf(data, 'error'), 'message'))
 	if (role === undefined && !hasText && parts.every(it => it.kind === 'other')) return null
 	return { id: role && stringOf(data, 'id'), role: role ?? type, parts: [...parts, ...partsOf(error, 'error')], ending: endingOf(event, data) }
 }

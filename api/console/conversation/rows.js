@@ -2,22 +2,15 @@
 import { MAX_SHOWN_BYTES, badge, button, bytes, h, isTooLarge, json, muted, number, oneLine, redraw, shorten, time } from '../kit.js'
 import { answersIn } from './draft.js'
 import { withFurtherParts } from './further-parts.js'
-import { errorOf, isString, messageOf } from './message.js'
+import { AWAITING, errorOf, isString, messageOf } from './message.js'
 
 const PREVIEW_LENGTH = 200
 const OWN_ROLES = ['user', 'human', 'question']
 
-/**
- * @typedef {object} Row What is known about an event. Events do not change, so each is parsed once.
- * @property {Message | null} message @property {boolean} isError @property {string[]} removes The ids of messages.
- * @property {boolean} [isOpen] @property {boolean} [isWhole]
- * @property {{ message?: Message | null, note?: string, shape: Child }} [drawn]
- */
-
-/** @type {WeakMap<SessionEvent, Row>} */
+/** @type {WeakMap<SessionEvent, EventRow>} */
 const rows = new WeakMap()
 
-/** @param {SessionEvent} event @returns {Row} */
+/** @param {SessionEvent} event @returns {EventRow} */
 function rowOf(event) {
 	const known = rows.get(event)
 	if (known) return known
@@ -28,15 +21,15 @@ function rowOf(event) {
 	return row
 }
 
-/** @param {Row} row @param {Partial<Row>} changes */
+/** @param {EventRow} row @param {Partial<EventRow>} changes */
 function change(row, changes) {
 	Object.assign(row, changes, { drawn: undefined })
 	redraw()
 }
 
-/** @param {Part} part @param {number} length Of the longest text that is shown. */
-function partRow(part, length) {
-	if (part.kind === 'tool') return h('div.call', muted('Tool'), h('code', part.name), part.states.map(it => badge(...it)))
+/** @type {Fn.partRow} */
+function partRow(part, length, isPast = false) {
+	if (part.kind === 'tool') return h('div.call', muted('Tool'), h('code', part.name), part.states.map(it => (isPast && it === AWAITING ? badge('grey', 'Approval requested') : badge(...it))))
 	if (part.kind === 'other') {
 		const image = part.image && h('img', { src: part.image, alt: part.text, loading: 'lazy' })
 		return [h('div.attachment', muted(part.label), h('code', shorten(part.text ?? '', PREVIEW_LENGTH))), image]
@@ -46,26 +39,26 @@ function partRow(part, length) {
 	return part.kind === 'error' ? h('div.aside.bad', h('p', 'Error'), text) : h('div.aside.grey', h('p', 'Reasoning'), text)
 }
 
-/** @param {SessionEvent} event @param {Row} row @param {Message} message */
-function bubble(event, row, { role, parts, ending }) {
+/** @type {Fn.bubble} */
+function bubble(event, row, { role, parts, ending }, isPast) {
 	const length = row.isWhole ? Infinity : MAX_SHOWN_BYTES
 	const longest = parts.reduce((most, it) => Math.max(most, 'text' in it ? (it.text?.length ?? 0) : 0), 0)
 	const isPlain = parts.length > 0 && parts.every(it => it.kind === 'text' || it.kind === 'reasoning')
 	return h(
 		'div.message', { class: OWN_ROLES.includes(role) && 'own' }, h('p', role, ending && [' ', badge('warn', ending)]),
-		parts.length > 0 ? parts.map(it => partRow(it, length)) : h('span.detail', 'No text'),
+		parts.length > 0 ? parts.map(it => partRow(it, length, isPast)) : h('span.detail', 'No text'),
 		longest > length && button(`Show all ${number(longest)} characters`, () => change(row, { isWhole: true }), 'link'),
 		!isPlain && details(event, row, muted('JSON'))
 	)
 }
 
-/** The JSON is made when it is opened, which keeps the page small. @param {SessionEvent} event @param {Row} row @param {Child} summary */
+/** The JSON is made when it is opened, which keeps the page small. @type {Fn.details} */
 function details(event, row, summary) {
 	const ontoggle = (/** @type {Event} */ { target }) => change(row, { isOpen: /** @type {HTMLDetailsElement} */ (target).open })
 	return h('details', { ontoggle }, h('summary', summary), row.isOpen && json(`event-${event.seq}`, event.data))
 }
 
-/** @param {SessionEvent} event @param {Row} row @param {string} [note] */
+/** @type {Fn.asData} */
 function asData(event, row, note) {
 	const preview = isTooLarge(event.data) ? bytes(new Blob([event.data]).size) : shorten(event.data, PREVIEW_LENGTH)
 	return details(event, row, [badge('', event.type), note && muted(note), h('code', { class: row.isError && 'fault' }, preview)])
@@ -96,15 +89,15 @@ function versionsOf(events) {
 	return shown
 }
 
-/** @param {string} ns @param {string} session @param {SessionEvent[]} events @param {boolean} asJson */
-export const eventRows = (ns, session, events, asJson) =>
+/** @type {Fn.eventRows} */
+export const eventRows = (ns, session, events, asJson, isPast) =>
 	[...versionsOf(events)].map(([event, version]) => {
 		const row = rowOf(event)
 		const [last, note] = isString(version) ? [event, version] : [version]
 		const message = asJson || note ? null : (withFurtherParts(ns, session, last) ?? rowOf(last).message)
-		if (row.drawn?.message !== message || row.drawn.note !== note) {
-			const body = message ? bubble(last, row, message) : asData(event, row, note)
-			row.drawn = { message, note, shape: h('li', { key: event.seq }, h('span.seq', event.seq), body, time(event.created_at)) }
+		if (row.drawn?.message !== message || row.drawn.note !== note || row.drawn.isPast !== isPast) {
+			const body = message ? bubble(last, row, message, isPast) : asData(event, row, note)
+			row.drawn = { message, note, isPast, shape: h('li', { key: event.seq }, h('span.seq', event.seq), body, time(event.created_at)) }
 		}
 		return row.drawn.shape
 	})
@@ -116,7 +109,7 @@ function withName(part, events) {
 	return { ...part, name: calls.findLast(it => it.id === part.id)?.name ?? '' }
 }
 
-/** @param {Map<string, unknown[]>} drafts @param {SessionEvent[]} events */
+/** @type {Fn.draftRows} */
 export const draftRows = (drafts, events) =>
 	answersIn(drafts).map(({ id, parts }) => {
 		const title = h('p', badge('dot info', 'Draft'), ' ', muted('being written'))

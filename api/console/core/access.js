@@ -19,7 +19,7 @@ export function setToken(secret) {
 	else sessionStorage.removeItem(STORAGE_KEY)
 }
 
-/** Forgets the token and returns to the form. The URL stays. @param {string} refusal */
+/** @type {Fn.askForToken} */
 export function askForToken(refusal, needsTls = false) {
 	setToken(null)
 	Object.assign(access, { caller: null, isSigningIn: true, needsTls, refusal })
@@ -33,7 +33,7 @@ export const grants = () =>
 		return { kind, ns: /** @type {string | undefined} */ (ns), prefix: /** @type {string | undefined} */ (prefix) }
 	})
 
-/** @param {string} right Such as `admin` or `write:shop`. @param {string} [key] Of the item that it is needed for. */
+/** @type {Fn.may} */
 export function may(right, key) {
 	const [kind, ns] = right.split(':')
 	return grants().some(

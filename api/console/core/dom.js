@@ -4,6 +4,9 @@
 const SVG_TAGS = ['svg', 'path', 'rect', 'line', 'text']
 const INVISIBLE = /[\p{Cc}\p{Cs}\p{Bidi_Control}\u2028\u2029]/gu
 const UNCLEAR_SPACE = /^ | $| (?= )|(?<= ) |[^\S ]|[\u200b\u2060]/g
+/** An accent, or the continuation of a Hangul syllable. */
+const MARK = /(?=[\0-\uffff])[\p{M}\u1160-\u11ff]/gu
+const MARKED = /.[\p{M}\u1160-\u11ff]+/gu
 
 export class Shape {
 	/** @param {string} tag @param {Props} props @param {Child[]} children */
@@ -14,10 +17,7 @@ export class Shape {
 	}
 }
 
-/**
- * `h('a.button', { href }, 'Open')`. The properties are optional; `key` identifies an element among its siblings.
- * @param {string} selector @param {Props | Child} [first] @param {Child[]} rest
- */
+/** @type {Fn.h} */
 export function h(selector, first, ...rest) {
 	const [tag, ...classes] = selector.split('.')
 	const hasProps = first?.constructor === Object
@@ -29,21 +29,25 @@ export function h(selector, first, ...rest) {
 /** @param {string} character */
 const escaped = character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
 
-/** Escapes control characters and marks of direction. @param {string} text */
+/** @type {Fn.visible} */
 export const visible = (text, keepsLines = false) =>
 	(keepsLines ? text.replace(/\r\n?/g, '\n') : text).replace(INVISIBLE, it => (keepsLines && '\n\t'.includes(it) ? it : escaped(it)))
 
-/** For keys and other names that must be typed exactly: also escapes the spaces that cannot be seen or counted. @param {string} name */
-export const exact = name => visible(name).replace(UNCLEAR_SPACE, escaped)
+/** @type {Fn.exact} */
+export const exact = name =>
+	visible(name).replace(MARKED, it => (it === it.normalize() ? it : it.replace(MARK, escaped))).replace(UNCLEAR_SPACE, escaped)
 
-/** Trims what the user has typed, and undoes `exact`. @param {string} text */
+/** @type {Fn.fromInput} */
 export const fromInput = text =>
 	text.trim().replace(/\\u([\da-f]{4})/g, (code, digits) => {
 		const character = String.fromCharCode(parseInt(digits, 16))
-		return exact(character) === code ? character : code
+		return exact(character) === code || character.match(MARK) ? character : code
 	})
 
-/** @param {Child} child @param {string} place @param {Map<string, Shape | string>} into */
+/** @type {Fn.spellings} */
+export const spellings = text => [...new Set([text, text.normalize('NFC'), text.normalize('NFD')])]
+
+/** @type {Fn.flatten} */
 function flatten(child, place, into) {
 	if (Array.isArray(child)) child.forEach((it, i) => flatten(it, `${place}.${i}`, into))
 	else if (child instanceof Shape) into.set(`${child.tag} ${'key' in child.props ? `=${child.props.key}` : place}`, child)
@@ -51,12 +55,12 @@ function flatten(child, place, into) {
 	return into
 }
 
-/** @param {Element} node @param {Props} before @param {Props} after */
+/** @type {Fn.setProps} */
 function setProps(node, before, after) {
 	for (const name in { ...before, ...after }) {
 		const value = after[name]
 		if (name === 'key' || value === before[name]) continue
-		if (name.startsWith('on') || name === 'value') Reflect.set(node, name, value ?? '')
+		if (name.startsWith('on') || name === 'value' || name === 'defaultValue') Reflect.set(node, name, value ?? '')
 		else if (value === false || value == null) node.removeAttribute(name)
 		else node.setAttribute(name, value === true ? '' : visible(String(value)))
 	}
@@ -70,7 +74,7 @@ function mount(shape) {
 	return { node: document.createElementNS(namespace, shape.tag), children }
 }
 
-/** A shape that was drawn before is skipped. Only `pre` keeps line breaks. @param {Mounted} parent @param {Child} child */
+/** @type {Fn.patch} */
 export function patch(parent, child, keepsLines = false) {
 	const wanted = flatten(child, '', new Map())
 	for (const [key, { node }] of parent.children) {
@@ -96,7 +100,7 @@ export function patch(parent, child, keepsLines = false) {
 	}
 }
 
-/** Saves a file. Its type keeps the browser from displaying it. @param {string} name @param {BlobPart} contents */
+/** @type {Fn.download} */
 export function download(name, contents) {
 	const href = URL.createObjectURL(new Blob([contents], { type: 'application/octet-stream' }))
 	const link = /** @type {HTMLElement} */ (mount(h('a')).node)

@@ -38,12 +38,12 @@ export const ago = time => `${since(time)} ago`
 export const until = time => roughly(Date.parse(time) - Date.now())
 /** @param {Item | Session} row */
 export const expiry = row => (row.expires_at ? `in ${until(row.expires_at)}` : 'never')
-/** @param {string | null | undefined} time @returns {time is string} */
+/** @type {Fn.isAhead} */
 export const isAhead = time => Date.parse(time ?? '') > Date.now()
 /** @param {string | null} from @param {string | null} to */
 export const between = (from, to) => duration(Date.parse(to ?? '') - Date.parse(from ?? '') || 0)
 
-/** The time of day, with the date unless it is today. @param {string} time */
+/** @type {Fn.clock} */
 export function clock(time) {
 	const isToday = time.startsWith(new Date().toISOString().slice(0, 10))
 	return time.slice(isToday ? 11 : 0, 19).replace('T', ' ')

@@ -27,6 +27,10 @@ let failingSince = null
 
 export const isUpdating = () => !health.isPaused && !document.hidden
 
+/** @param {Member} member @param {Cluster} cluster */
+export const isSilent = ({ name, healthy, last_contact_ms }, cluster) =>
+	name !== cluster.name && !healthy && (last_contact_ms ?? Infinity) > PATIENCE_MS
+
 const notify = () => watchers.forEach(watcher => watcher())
 
 async function ask() {

@@ -22,7 +22,7 @@ export class Failure extends Error {
 	}
 }
 
-/** Anything but a failed request is a bug, and is thrown on. @param {unknown} error */
+/** @type {Fn.asFailure} */
 export function asFailure(error) {
 	if (error instanceof Failure) return error
 	throw error
@@ -56,10 +56,7 @@ async function fetchUntilSilent(url, init) {
 	return response
 }
 
-/**
- * One attempt. Throws a Failure unless the status is 2xx.
- * @param {string} path @param {RequestInit & { headers?: Values }} init
- */
+/** @type {Fn.send} */
 export async function send(path, init = {}) {
 	const secret = path.startsWith('v1/') ? token() : null
 	const headers = { ...init.headers, ...(secret && { Authorization: `Bearer ${secret}` }) }
@@ -92,10 +89,7 @@ function newKey() {
 	return (Date.now().toString(16).padStart(12, '0') + digits).replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
 }
 
-/**
- * Repeats a write with one Idempotency-Key until it is answered. Its Failure says whether it may have been executed.
- * @param {string} method @param {string} path @param {object | string} [fields] Or their JSON. @param {number} [revision] For If-Match.
- */
+/** @type {Fn.write} */
 export async function write(method, path, fields, revision) {
 	const deadline = performance.now() + WRITE_DEADLINE_MS
 	const headers = {

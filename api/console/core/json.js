@@ -18,7 +18,7 @@ function* tokens(text) {
 /** @param {string} token */
 const nesting = token => (token === '{' || token === '[' ? 1 : token === '}' || token === ']' ? -1 : 0)
 
-/** Parses an answer of the API. The members that hold a client's JSON become strings with its text. @param {string} text */
+/** @type {Fn.parseAnswer} */
 export function parseAnswer(text) {
 	let out = ''
 	let name = ''

@@ -1,13 +1,14 @@
 // What a screen reads while it is drawn is fetched, kept up to date, and forgotten when no screen reads it.
 import { may } from './access.js'
 import { health, isUpdating, probe, watchers } from './health.js'
-import { asFailure, backOff, bodyOf, send } from './http.js'
+import { asFailure, backOff, bodyOf, pathIn, send } from './http.js'
 import { queryOf } from './route.js'
 import { keep, redraw } from './view.js'
 
 export const PAGE_SIZE = 50
 export const REFRESH_MS = 5000
 const ATTEMPTS = 5
+const MAX_PAGES = 20
 
 /** @type {Set<Reading<unknown>>} */
 const readings = new Set()
@@ -18,16 +19,35 @@ let changes = 0
 let refreshedAt = performance.now()
 let lastState = health.state
 
-/** A GET that outlasts an election. Without a leader, it reads the node's own copy. @param {string} path @param {Params} params */
-export async function get(path, params = {}) {
+/** @type {Fn.get} */
+export async function get(path, params = {}, init) {
 	const readsState = /^v1\/(namespaces|agents)/.test(path)
 	for (let attempt = 1; ; attempt++) {
 		try {
-			return await send(path + queryOf({ ...params, consistency: readsState && !health.isReady && 'stale' }))
+			return await send(path + queryOf({ ...params, consistency: readsState && !health.isReady && 'stale' }), init)
 		} catch (error) {
 			if (!asFailure(error).isTransient || attempt === ATTEMPTS || health.state === 'gone') throw error
 			await Promise.all([probe(), backOff(attempt)])
 		}
+	}
+}
+
+/** @param {string} path @param {Params} [params] */
+export const getBody = async (path, params) => bodyOf(await get(path, params))
+
+/** @type {Fn.getNamed} */
+export const getNamed = async (path, member, name, params) =>
+	(await getBody(path, { ...params, prefix: name, limit: 1 })).items.find((/** @type {Values} */ it) => it[member] === name)
+
+/** @type {Fn.getAll} */
+export async function getAll(path, params) {
+	const items = []
+	for (let cursor, pages = 1; ; pages++) {
+		const response = await get(path, { ...params, limit: 500, cursor })
+		const page = await bodyOf(response)
+		items.push(...page.items)
+		cursor = page.next_cursor
+		if (!cursor || pages === MAX_PAGES) return [{ items, next_cursor: cursor }, response]
 	}
 }
 
@@ -72,7 +92,7 @@ export class Reading {
 	}
 }
 
-/** @template T @param {string} key @param {() => Promise<[T, Response]>} fetch @returns {Reading<T>} */
+/** @type {Fn.readWith} */
 export function readWith(key, fetch) {
 	const reading = keep(
 		`read ${key}`, () => new Reading(key, fetch), it => readings.delete(it)
@@ -81,15 +101,18 @@ export function readWith(key, fetch) {
 	return reading
 }
 
-/** @template T @param {string} path @param {Params} params @returns {Reading<T>} */
+/** @type {Fn.read} */
 export const read = (path, params = {}) =>
 	readWith(path + queryOf(params), async () => {
 		const response = await get(path, params)
 		return [await bodyOf(response), response]
 	})
 
-/** @template {keyof Rows} K @param {K} kind @param {Params} params @returns {List<Rows[K]>} */
+/** @type {Fn.readPage} */
 export const readPage = (kind, params = {}, parent = 'v1') => read(`${parent}/${kind}`, { limit: PAGE_SIZE, ...params })
+
+/** @type {Fn.readIn} */
+export const readIn = (ns, kind, params) => readPage(kind, params, pathIn(ns))
 
 /** @returns {Reading<Cluster> | undefined} */
 export const readCluster = () => (may('monitor') ? read('v1/cluster') : undefined)

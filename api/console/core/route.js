@@ -17,10 +17,11 @@ export function queryOf(params) {
 /** @param {string} screen @param {Params} params */
 export const linkTo = (screen, params = {}) => `#/${screen}${queryOf(params)}`
 
-/** @param {Params} changes */
+/** @type {Fn.linkWith} */
 export function linkWith(changes) {
 	const { screen, params } = currentRoute()
-	return linkTo(screen, { ...params, ...changes })
+	const others = Object.entries(params).filter(([name]) => !(name.split('.')[0] in changes && name.includes('.')))
+	return linkTo(screen, { ...Object.fromEntries(others), ...changes })
 }
 
 /** @param {string} link */

@@ -14,10 +14,7 @@ export function quote(word) {
 /** @param {number} byte */
 const octal = byte => `\\${byte.toString(8).padStart(3, '0')}`
 
-/**
- * A flag that is true has no value; one that is false or null is left out.
- * @param {string | null} ns @param {string} verb @param {string[]} operands @param {Params} flags
- */
+/** @type {Fn.command} */
 export function command(ns, verb, operands = [], flags = {}) {
 	const options = Object.entries(flags).flatMap(([name, value]) => {
 		if (value === false || value == null) return []

@@ -24,7 +24,7 @@ function frameParser(onFrame) {
 	}
 }
 
-/** @param {string} path @param {string} id @param {AbortSignal} stop @param {(frame: Frame) => void} onFrame */
+/** @type {Fn.readStream} */
 async function readStream(path, id, stop, onFrame) {
 	const connection = new AbortController()
 	const abort = () => connection.abort()
@@ -47,11 +47,7 @@ async function readStream(path, id, stop, onFrame) {
 	}
 }
 
-/**
- * Reconnects until it is stopped. Throws the Failure of a 4xx that will not pass.
- * @param {string} path @param {string} id Of the last event that the caller has.
- * @param {AbortSignal} stop @param {(frame: Frame) => void} onFrame
- */
+/** @type {Fn.follow} */
 export async function follow(path, id, stop, onFrame) {
 	for (let attempt = 0; !stop.aborted; attempt++) {
 		const began = performance.now()

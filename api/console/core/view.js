@@ -49,10 +49,7 @@ export function afterDraw(step) {
 	afterwards.push(step)
 }
 
-/**
- * State that lives as long as each drawing asks for it.
- * @template T @param {string} key @param {() => T} open @param {(value: T) => void} [close] @returns {T}
- */
+/** @type {Fn.keep} */
 export function keep(key, open, close) {
 	let entry = kept.get(key)
 	if (!entry) {
@@ -60,7 +57,7 @@ export function keep(key, open, close) {
 		kept.set(key, (entry = { value, drawing, close: () => close?.(value) }))
 	}
 	entry.drawing = drawing
-	return /** @type {T} */ (entry.value)
+	return /** @type {ReturnType<typeof open>} */ (entry.value)
 }
 
 /** @param {string} text */
@@ -69,7 +66,7 @@ export function announce(text) {
 	redraw()
 }
 
-/** Announces the text when it differs from that of the last drawing. @param {string} key @param {string} text */
+/** @type {Fn.announceChange} */
 export function announceChange(key, text) {
 	const last = keep(`announced ${key}`, () => ({ text }))
 	if (last.text !== text) announce((last.text = text))

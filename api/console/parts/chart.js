@@ -11,7 +11,7 @@ function ceiling(value) {
 	return ([1, 2, 3, 4, 6, 8].find(it => it * unit >= value) ?? 10) * unit
 }
 
-/** @param {number[]} times @param {Series[]} series @param {{ at: number, text: string }[]} marks */
+/** @type {Fn.lineChart} */
 export function lineChart(times, series, marks) {
 	const end = times[times.length - 1]
 	const span = Math.max(60_000, end - times[0])

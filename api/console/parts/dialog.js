@@ -7,7 +7,7 @@ let current = null
 
 const element = () => document.querySelector('dialog')
 
-/** @param {string} title @param {() => Child} describe @param {() => void} [onClose] */
+/** @type {Fn.openDialog} */
 export function openDialog(title, describe, onClose) {
 	current = { title, describe, onClose }
 	afterDraw(() => element()?.showModal())

@@ -4,20 +4,17 @@ import { linkWith } from '../core/route.js'
 import { afterDraw, keep } from '../core/view.js'
 import { icon } from './icons.js'
 
-/** The panel takes the focus, and gives it back when it closes. */
+/** The panel takes the focus, and gives it back when it closes. A screen beside it does not scroll. */
 function takeFocus() {
 	const opener = /** @type {HTMLElement | null} */ (document.activeElement)
-	afterDraw(() => document.getElementById('panel-title')?.focus())
+	afterDraw(() => document.getElementById('panel-title')?.focus({ preventScroll: document.querySelector('.screen')?.checkVisibility() }))
 	return opener
 }
 
 /** @param {HTMLElement | null} opener */
 const returnFocus = opener => document.activeElement === document.body && opener?.focus()
 
-/**
- * @param {string} param The parameter of the URL that opens it. @param {string} title @param {Child} mark Beside the title.
- * @param {Child[]} body
- */
+/** @type {Fn.panel} */
 export function panel(param, title, mark, ...body) {
 	keep(`panel ${title}`, takeFocus, returnFocus)
 	const close = h('a.button.plain', { href: linkWith({ [param]: null }), 'aria-label': 'Close the panel' }, icon('close'))

@@ -11,7 +11,7 @@ const MAX_COLOURED_PIECES = 150
 /** @param {string} text */
 export const isTooLarge = text => text.length > MAX_SHOWN_BYTES / 3 && new Blob([text]).size > MAX_SHOWN_BYTES
 
-/** @param {string} name Of the file, if it is downloaded. @param {string} text */
+/** @type {Fn.json} */
 export function json(name, text) {
 	if (isTooLarge(text)) return button(`Download ${bytes(new Blob([text]).size)}`, () => download(`${name}.json`, text))
 	const pieces = indent(text)

@@ -1,17 +1,19 @@
 // The small pieces that screens are made of.
-import { exact, fromInput, h } from '../core/dom.js'
+import { exact, fromInput, h, spellings } from '../core/dom.js'
 import { clock, percent, shorten } from '../core/format.js'
 import { health } from '../core/health.js'
 import { go, linkTo, linkWith } from '../core/route.js'
 import { icon } from './icons.js'
 
 export const QUOTA_WARNING = 0.85
+/** The length of a list that the node sorts. */
+export const RANKED = 100
 
-/** @param {Child} title @param {Child} detail @param {Child[]} tools */
+/** @type {Fn.heading} */
 export const heading = (title, detail, ...tools) =>
 	h('div.heading', h('div', h('h1', { tabindex: -1 }, title), h('p.muted', detail)), h('div.tools', tools))
 
-/** @param {string} title @param {Child} tools @param {Child[]} body */
+/** @type {Fn.card} */
 export const card = (title, tools, ...body) =>
 	h('section.card', h('header', h('h2', title), h('div.tools', tools)), body)
 
@@ -26,12 +28,12 @@ export const badge = (tone, text) => h('span.badge', { class: tone }, text)
 export const dot = (tone, text) => h('span.dot', { class: tone }, text)
 /** @param {string} at */
 export const time = at => h('time', { datetime: at, title: `${at.slice(0, -1).replace('T', ' ')} UTC` }, clock(at))
-/** @param {string} screen @param {Params} params @param {Child} text */
+/** @type {Fn.link} */
 export const link = (screen, params, text) => h('a', { href: linkTo(screen, params) }, text)
 /** @param {Child} label @param {() => unknown} onclick */
 export const button = (label, onclick, style = '') => h('button', { type: 'button', class: style, onclick }, label)
 
-/** Names and values; those without a value are left out. @param {[string, Child][]} pairs */
+/** @type {Fn.facts} */
 export const facts = pairs =>
 	h(
 		'dl',
@@ -45,7 +47,7 @@ export function meter(fraction) {
 	return h('span.meter', h('svg', { 'aria-hidden': 'true' }, used), h('span', percent(fraction)))
 }
 
-/** @param {string} style @param {string} label @param {[Child, Params, boolean][]} choices */
+/** @type {Fn.switcher} */
 export const switcher = (style, label, choices) =>
 	h(
 		'nav', { class: style, 'aria-label': label },
@@ -66,7 +68,7 @@ export const submitTo = take => (/** @type {SubmitEvent} */ event) => {
 export const field = (label, props) =>
 	h('label', h('span', label), h('input', { autocomplete: 'off', autocapitalize: 'off', spellcheck: 'false', ...props }))
 
-/** @param {string} label @param {string} name @param {string} value @param {string[][]} options Values with their texts. */
+/** @type {Fn.choice} */
 export const choice = (label, name, value, options) =>
 	h(
 		'label', h('span', label),
@@ -76,10 +78,17 @@ export const choice = (label, name, value, options) =>
 		)
 	)
 
-/** A text field for `filters`. @param {string} label @param {string} name */
+/** @type {Fn.filter} */
 export const filter = (label, name, value = '') => field(label, { name, value: exact(value) })
 
-/** A form whose values become parameters of the screen. @param {Child[]} fields */
+/** @type {Fn.spelled} */
+export function spelled(param, probe, text = '') {
+	const all = spellings(text)
+	const [first = text, ...others] = all.filter(it => all.length > 1 && probe(it).data?.items.length)
+	return [first, others.map(it => h('p', 'This spelling has matches too: ', h('a', { href: linkWith({ [param]: it, cursor: null }) }, h('code', exact(it)))))]
+}
+
+/** @type {Fn.filters} */
 export function filters(...fields) {
 	/** @param {Values} values */
 	function search(values) {
@@ -89,26 +98,37 @@ export function filters(...fields) {
 	return h('form.filters', { onsubmit: submitTo(search) }, fields, h('button', 'Search'))
 }
 
-/** The message of a task's error, with its line breaks. @param {{ message?: string | null } | null | undefined} error */
+/** @type {Fn.errorMessage} */
 export const errorMessage = (error, length = Infinity) => error?.message && h('pre.detail', shorten(String(error.message).trim(), length))
 
-/** Each word is a block, so that no line ends within a flag. @param {string} text */
+/** @type {Fn.commandLine} */
 export const commandLine = text => h('code.command', text.split(/( +)/).map((it, i) => (i % 2 ? it : h('span', it))))
 
-/** @param {string} title @param {Child} text @param {string[]} commands Those that would fill the screen. */
+/** @type {Fn.empty} */
 export const empty = (title, text, ...commands) =>
 	h('div.empty', h('p', h('b', title)), text && h('p.muted', text), commands.map(commandLine))
 
-/** @param {string} tone @param {Child} title @param {Child[]} body */
+/** @type {Fn.gapIn} */
+export function gapIn(...sources) {
+	const missing = new Set(sources.flatMap(it => it.data?.missing ?? []))
+	if (sources.some(it => !it.data)) return 'Not everything could be read.'
+	if (missing.size > 0) return `${[...missing].join(', ')} did not respond.`
+	return sources.some(({ data }) => data?.next_cursor || (data?.total ?? 0) > RANKED) && 'Only a part was examined.'
+}
+
+/** @type {Fn.absence} */
+export function absence(claim, ...sources) {
+	const gap = gapIn(...sources)
+	return gap ? empty('No match so far', gap) : claim
+}
+
+/** @type {Fn.callout} */
 export const callout = (tone, title, ...body) => h('div.callout', { class: tone }, h('b', title), h('div', body))
 
 /** @param {Child} message */
 export const errorText = message => h('p.error', { role: 'alert' }, icon('bad'), h('span', message))
 
-/**
- * The data of a reading, or why there is none. That the node is gone is said once, at the top of the page.
- * @template T @param {Outcome<T>} reading @param {(data: T) => Child} describe
- */
+/** @type {Fn.loaded} */
 export function loaded({ data, failure }, describe) {
 	const isExplained = data !== undefined && (failure?.status === 0 || health.state !== 'live')
 	return [

@@ -9,15 +9,15 @@ import { reasonOf } from './task-words.js'
 
 /** @param {string} task @param {Child} text */
 const opener = (task, text) => h('a.strong', { href: linkWith({ task }), title: `Open the task ${task}` }, text)
-const incomplete = () => h('footer', muted('Only 10\u202f000 tasks were examined, so the numbers are lower bounds.'))
+const incomplete = () => h('footer', muted('This covers at most 10\u202f000 tasks in 100 groups, so the numbers are lower bounds.'))
 
-/** @param {string} ns @param {Agent} agent @param {string} reason */
+/** @type {Fn.remedy} */
 function remedy(ns, agent, reason) {
 	if (reason === 'paused') return resumeButton(ns, agent, 'link')
 	return (reason === 'max-running' || reason === 'rate') && limitButton(ns, agent, 'Raise the limit…', 'link')
 }
 
-/** @param {Route} route @param {Agent} agent @param {Reading<Summary>} reading */
+/** @type {Fn.waitingCard} */
 function waitingCard({ ns, params }, agent, reading) {
 	const id = (/** @type {WaitingGroup} */ it) => it.reason
 	const rows = reading.data?.waiting.items.toSorted((a, b) => b.count - a.count) ?? []
@@ -42,7 +42,7 @@ function waitingCard({ ns, params }, agent, reading) {
 	)
 }
 
-/** @param {Route} route @param {Agent} agent @param {number} revision Of the agent. @param {Reading<Summary>} reading */
+/** @type {Fn.failuresCard} */
 function failuresCard({ ns, params }, agent, revision, reading) {
 	const id = (/** @type {FailureGroup} */ it) => it.type ?? ''
 	const rows = reading.data?.failures.items ?? []
@@ -101,7 +101,7 @@ function workersCard({ ns, params }, { id }) {
 	})
 }
 
-/** @param {Route} route @param {Agent} agent @param {number} revision At which the agent was read. */
+/** @type {Fn.agentSummary} */
 export function agentSummary(route, agent, revision) {
 	/** @type {Reading<Summary>} */
 	const summary = read(pathIn(route.ns, 'agents', agent.id, 'summary'))

@@ -1,7 +1,7 @@
 // One agent: its summary, its tasks by status, and its schedules.
 import {
 	ago, clock, command, count, dot, empty, h, heading, isAhead, link, list, loaded, muted, number, pathIn,
-	read, readPage, switcher, time
+	read, readIn, switcher, time
 } from '../kit.js'
 import { limitButton, pauseButton, scheduleButton } from '../actions/agent.js'
 import { bulkButton, bulkLink } from '../actions/bulk.js'
@@ -20,10 +20,10 @@ const settingsOf = ({ instances, max_running, max_starts_per_minute, paused_unti
 		.filter(Boolean)
 		.join(' · ')
 
-/** @param {Route} route @param {Agent} agent @param {number} revision @param {Status} status */
+/** @type {Fn.tasks} */
 function tasks({ ns, params }, agent, revision, status) {
 	const hasEnded = status !== 'queued' && status !== 'running'
-	const reading = readPage('tasks', { agent_id: agent.id, status, order: hasEnded ? 'desc' : 'asc', cursor: params.cursor }, pathIn(ns))
+	const reading = readIn(ns, 'tasks', { agent_id: agent.id, status, order: hasEnded ? 'desc' : 'asc', cursor: params.cursor })
 	const all = { status, total: agent[status], revision }
 	const name = STATUSES[status][1]
 	return list(`${name} tasks`, reading, {
@@ -46,7 +46,7 @@ function tasks({ ns, params }, agent, revision, status) {
 
 /** The API lists the schedules of a namespace, so those of the agent are picked from each page. @param {Route} route @param {Agent} agent */
 function schedules({ ns, params }, { id }) {
-	const { data, ...reading } = readPage('schedules', { order: 'asc', cursor: params.cursor }, pathIn(ns))
+	const { data, ...reading } = readIn(ns, 'schedules', { order: 'asc', cursor: params.cursor })
 	const own = data && { ...data, items: data.items.filter(it => it.task.agent_id === id) }
 	return list(
 		'Schedules', { ...reading, data: own },

@@ -1,5 +1,5 @@
 // The agents of a namespace.
-import { command, dot, empty, heading, isAhead, link, list, number, pathIn, readPage, roughly } from '../kit.js'
+import { command, dot, empty, heading, isAhead, link, list, number, readIn, roughly } from '../kit.js'
 
 /** @param {Agent} agent */
 function stateOf({ paused_until, manual, instances, oldest_wait_ms, queued, running, max_running }) {
@@ -12,7 +12,7 @@ function stateOf({ paused_until, manual, instances, oldest_wait_ms, queued, runn
 
 /** @param {Route} route */
 export function agentsScreen({ ns, params }) {
-	const reading = readPage('agents', { order: 'asc', cursor: params.cursor }, pathIn(ns))
+	const reading = readIn(ns, 'agents', { order: 'asc', cursor: params.cursor })
 	const main = [
 		heading('Agents', 'Open one to see why its tasks wait or fail.'),
 		list('By name', reading, {

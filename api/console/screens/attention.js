@@ -1,10 +1,10 @@
 // What needs attention, each with its remedy.
 import {
-	QUOTA_WARNING, ago, card, count, h, health, icon, isAhead, link, loaded, percent, readPage,
+	QUOTA_WARNING, RANKED, ago, card, count, gapIn, h, health, icon, isAhead, isSilent, link, loaded, percent, readPage,
 	roughly, sentence
 } from '../kit.js'
 import { quotaButton, quotasOf } from '../actions/quotas.js'
-import { consoleLink, isSilent } from './members.js'
+import { consoleLink } from './members.js'
 
 const MAX_OF_A_KIND = 5
 const NEW_FAILURE_MS = 20 * 60_000
@@ -49,7 +49,7 @@ const ofQuotas = namespace =>
 		return [{ id: `${name} ${namespace.name}`, tone: fraction < 1 ? 'warn' : 'bad', text: [h('b', namespace.name), use], remedy }]
 	})
 
-/** @param {Concern[]} all @param {string} id @returns {Concern[]} */
+/** @type {Fn.firstFew} */
 const firstFew = (all, id) =>
 	all.length > MAX_OF_A_KIND
 		? [...all.slice(0, MAX_OF_A_KIND), { id, tone: 'warn', text: `At least ${all.length - MAX_OF_A_KIND} more ${id}.` }]
@@ -57,11 +57,12 @@ const firstFew = (all, id) =>
 
 /** @param {Cluster | undefined} cluster */
 export function attentionCard(cluster) {
-	const [waiting, failing] = ['wait', 'failure'].map(sort => readPage('agents', { sort, limit: 100 }))
+	const [waiting, failing] = ['wait', 'failure'].map(sort => readPage('agents', { sort, limit: RANKED }))
 	const fullest = readPage('namespaces', { sort: 'quota', limit: 20 })
 	const concerns = [
 		...(cluster ? ofCluster(cluster) : []),
 		...firstFew(waiting.data?.items.flatMap(ofWaiting) ?? [], 'without a worker'),
+		...(waiting.data && gapIn(waiting) ? [{ id: 'part', tone: 'warn', text: `More than ${RANKED} agents have waiting tasks. Others may have no worker.` }] : []),
 		...firstFew(failing.data?.items.flatMap(ofFailing) ?? [], 'with new failures'),
 		...firstFew(fullest.data?.items.flatMap(ofQuotas) ?? [], 'near a quota')
 	].sort((a, b) => Number(b.tone === 'bad') - Number(a.tone === 'bad'))

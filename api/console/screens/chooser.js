@@ -6,7 +6,7 @@ import {
 
 const MAX_OFFERS = 10
 
-/** @param {string} prefix @returns {Outcome<Page<{ name: string }>>} */
+/** @type {Fn.offers} */
 function offers(prefix) {
 	if (may('monitor')) return readPage('namespaces', { prefix, order: 'asc', limit: MAX_OFFERS })
 	return {
@@ -61,7 +61,7 @@ function open(screen) {
 	})
 }
 
-/** @param {string} ns @param {string} screen To open in the chosen namespace. */
+/** @type {Fn.chooser} */
 export const chooser = (ns, screen) =>
 	h(
 		'div.chooser', h('p', { 'aria-hidden': 'true' }, 'Namespace'),

@@ -33,7 +33,7 @@ function account() {
 	)
 }
 
-/** @param {Section[]} screens @param {Section} current @param {string} ns */
+/** @type {Fn.sidebar} */
 function sidebar(screens, current, ns) {
 	const entry = (/** @type {Section} */ { name, title, right }) =>
 		name !== 'find' &&
@@ -61,7 +61,7 @@ function connection(cluster) {
 	)
 }
 
-/** The overview explains a missing leader itself. @param {Cluster | undefined} cluster @param {Section} screen */
+/** The overview explains a missing leader itself. @type {Fn.outage} */
 function outage(cluster, screen) {
 	const node = cluster?.name ?? 'This node'
 	const others = cluster?.members.filter(it => it.name !== cluster.name).map(consoleLink)
@@ -78,7 +78,7 @@ function outage(cluster, screen) {
 	return callout('warn', title, h('p', 'This page shows its own copy of the data, and actions are disabled.'), h('div.tools', others))
 }
 
-/** @param {Section[]} screens @param {Section} screen @param {Route} route @param {Contents} contents */
+/** @type {Fn.frame} */
 export function frame(screens, screen, { ns, params }, { main, panel }) {
 	const cluster = readCluster()?.data
 	const isInNamespace = screen.right === 'read'

@@ -2,16 +2,16 @@
 import {
 	MAX_SHOWN_BYTES, ago, asFailure, button, bytes, command, commandLine, connected, download, empty, errorText,
 	exact, expiry, facts, filter, filters, get, grants, h, heading, json, keep, linkWith, list, loaded, may, number, panel,
-	pathIn, readPage, readWith, redraw, section
+	pathIn, readIn, readWith, redraw, section, spelled
 } from '../kit.js'
 import { deleteItemButton } from '../actions/data.js'
 
 /** @param {Item} item */
 const isJson = item => item.content_type === 'application/json'
 
-/** The row of an item without its value, which may be large: a key is the first of all that begin with it. @param {string} ns @param {string} key */
+/** @type {Fn.readItem} */
 export function readItem(ns, key) {
-	const reading = readPage('items', { prefix: key, limit: 1 }, pathIn(ns))
+	const reading = readIn(ns, 'items', { prefix: key, limit: 1 })
 	return { reading, item: reading.data?.items.find(it => it.key === key) }
 }
 
@@ -67,10 +67,11 @@ function itemPanel(ns, key) {
 /** @param {Route} route */
 export function itemsScreen({ ns, params }) {
 	const { key, cursor, prefix = may(`read:${ns}`) ? '' : grants().find(it => it.ns === ns && it.prefix)?.prefix } = params
-	const reading = readPage('items', { prefix, cursor }, pathIn(ns))
+	const [spelling, others] = spelled('prefix', it => readItem(ns, it).reading, prefix)
+	const reading = readIn(ns, 'items', { prefix: spelling, cursor })
 	const main = [
 		heading('Items', ''),
-		filters(filter('Key begins with', 'prefix', prefix)),
+		filters(filter('Key begins with', 'prefix', prefix)), others,
 		list('By key', reading, {
 			id: it => it.key,
 			selected: key,

@@ -1,13 +1,8 @@
 // The members, as the node that serves the page sees them.
-import { badge, bytes, capital, card, count, dot, duration, h, loaded, muted, number, table } from '../kit.js'
+import { badge, bytes, capital, card, count, dot, duration, h, isSilent, loaded, muted, number, table } from '../kit.js'
 import { drainButton } from '../actions/drain.js'
 
-const SILENCE_MS = 2000
 const LAG_WARNING_MS = 10_000
-
-/** @param {Member} member @param {Cluster} cluster */
-export const isSilent = ({ name, healthy, last_contact_ms }, cluster) =>
-	name !== cluster.name && !healthy && (last_contact_ms ?? Infinity) > SILENCE_MS
 
 /** @param {Member} member */
 export const consoleLink = ({ name, api_address }) =>

@@ -12,7 +12,7 @@ import { rateCards } from './rates.js'
 const LARGEST = 4
 const ARCHIVE_LAG_MS = 60_000
 
-/** @param {Cluster} cluster @returns {['good' | 'warn' | 'bad', string, string]} */
+/** @type {Fn.verdict} */
 function verdict(cluster) {
 	const { name, members, revision, warnings } = cluster
 	const voters = members.filter(it => it.role === 'voter')

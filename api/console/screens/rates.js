@@ -5,10 +5,10 @@ const STEPS_PER_MINUTE = 6
 /** Each point covers this many steps, so that single requests do not dominate the line. */
 const WINDOW = 3
 
-/** @template T @param {Rates} rates @param {(steps: RateStep[]) => T} measure */
+/** @type {Fn.windows} */
 const windows = ({ steps }, measure) => steps.map((_, i) => measure(steps.slice(Math.max(0, i + 1 - WINDOW), i + 1)))
 
-/** @param {Rates} rates @param {number} unit_ms @param {(step: RateStep) => number} countOf */
+/** @type {Fn.rate} */
 const rate = (rates, unit_ms, countOf) => windows(rates, steps => (sum(steps.map(countOf)) * unit_ms) / (steps.length * rates.step_ms))
 
 /** Interpolated within its bucket. Null where there were no requests. @param {Rates} rates @param {number} fraction */
@@ -32,7 +32,7 @@ function leaderChanges({ steps }) {
 		.map(it => ({ at: Date.parse(it.at), text: `${it.leader} leads` }))
 }
 
-/** @param {Rates} rates @param {Series[]} series @param {(value: number) => string} format */
+/** @type {Fn.figure} */
 function figure(rates, series, format = number) {
 	if (rates.steps.length === 0) return h('p.loading', 'The first values appear within 20 s.')
 	const present = (/** @type {Series} */ { tone, name, values }) => {

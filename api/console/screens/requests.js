@@ -1,14 +1,14 @@
 // Slow requests with what they waited for, and deletions and refusals with their token.
 import {
 	PAGE_SIZE, callout, capital, card, duration, empty, exact, filter, filters, h, heading, linkWith, list, loaded, muted,
-	read, shares, switcher, table, time
+	pageOf, read, shares, switcher, table, time
 } from '../kit.js'
 
 export const REQUEST_KINDS = { slow: 'Slow requests', audit: 'Deletions and refusals' }
 export const UNLISTED =
 	"Only slow requests, deletions, administrative changes and refusals with 401 or 403 are kept. Refusals for a rate limit or a quota (429 and 507) are not. A restart empties a node's lists, but its log still has those requests."
 
-/** @type {[request: RegExp, name: string][]} The names of administrative changes, by method, route and detail. */
+/** @type {[request: RegExp, name: string][]} The names of administrative changes, by method, route, status and detail. */
 const CHANGES = [
 	[/members.* drained:true/, 'Drain'],
 	[/members.* drained:false/, 'Undo drain'],
@@ -18,6 +18,9 @@ const CHANGES = [
 	[/cluster\/transfer/, 'Transfer leadership'],
 	[/cluster\/time/, 'Accept time'],
 	[/^DELETE.*tokens/, 'Delete token'],
+	[/^PUT.*tokens.* 201 /, 'Create token'],
+	[/tokens.* sha256:\w+,/, 'Rotate token'],
+	[/^PATCH.*tokens/, 'Change token'],
 	[/tokens/, 'Set token'],
 	[/^DELETE.*issuers/, 'Delete issuer'],
 	[/issuers/, 'Set issuer'],
@@ -46,10 +49,19 @@ function waits({ waits }) {
 	return parts.length > 0 ? [parts.map(it => `${it.text} ${duration(it.value)}`).join(', '), shares(parts)] : muted('nothing')
 }
 
+/** The secret that a token keeps shows how its rotation has ended, if the start is still listed. @param {LoggedRequest} request */
+function endOfRotation({ target, detail, at }) {
+	const kept = /^sha256:(\w+)$/.exec(detail ?? '')?.[1]
+	if (!kept) return undefined
+	const start = readRequests('audit').data?.items.find(it => it.target === target && it.at <= at && it.detail?.match(`^sha256:(${kept},|\\w+,${kept})`))
+	return start ? (start.detail?.endsWith(kept) ? 'Undo rotation' : 'Finish rotation') : 'Keep one secret'
+}
+
 /** @param {LoggedRequest} request */
-function actionOf({ action, method, route, target, detail }) {
-	const change = action === 'administer' && CHANGES.find(([pattern]) => pattern.test(`${method} ${route} ${detail}`))
-	return [h('b', change ? change[1] : capital(action.replaceAll('-', ' '))), ' ', h('code', exact(target ?? '')), h('span.detail', detail)]
+function actionOf(request) {
+	const { action, method, route, status, target, detail } = request
+	const change = action === 'administer' && (endOfRotation(request) ?? CHANGES.find(([it]) => it.test(`${method} ${route} ${status} ${detail}`))?.[1])
+	return [h('b', change || capital(action.replaceAll('-', ' '))), ' ', h('code', exact(target ?? '')), h('span.detail', detail)]
 }
 
 /** @param {boolean} isAudit @returns {Column<LoggedRequest>[]} */
@@ -57,8 +69,8 @@ const columns = isAudit => [
 	['Time', it => [time(it.at), h('span.detail', `on ${it.node}`)], 'short'],
 	isAudit && ['Action', actionOf, 'name'],
 	['Request', it => [h('code', `${it.method} ${it.route?.replace('/v1/namespaces/{ns}/', '') ?? ''}`), h('code.detail', it.id)], 'id'],
-	['Namespace', it => it.namespace ?? '–'],
-	['Token', it => it.token ?? muted('none')],
+	['Namespace', it => it.namespace ?? '–', 'word'],
+	['Token', it => it.token ?? muted('none'), 'word'],
 	['Status', it => it.status, 'number'],
 	!isAudit && ['Took', it => h('b', duration(it.duration_ms)), 'number'],
 	!isAudit && ['Waited for', waits]
@@ -67,22 +79,16 @@ const columns = isAudit => [
 /** @param {LoggedRequest} request */
 const id = ({ node, id, action, target }) => [node, id, action, target].join(' ')
 
-/** The node sends its whole list, which is short. @param {keyof REQUEST_KINDS} kind @returns {ListState<LoggedRequest>} */
-export function readRequests(kind, query = '') {
+/** @type {Fn.readRequests} */
+export function readRequests(kind, query = '', ns = '') {
 	/** @type {List<LoggedRequest>} */
 	const { data, ...reading } = read('v1/requests', { kind })
-	const wanted = query.trim().toLowerCase()
-	const matches = (/** @type {LoggedRequest} */ it) => [it.id, it.target, it.namespace, it.token].some(text => text?.toLowerCase().includes(wanted))
-	return { ...reading, key: `${reading.key} ${wanted}`, data: data && { ...data, items: data.items.filter(matches) } }
-}
-
-/** The cursor names the last row of the previous page, because new requests shift the rows. @param {ListState<LoggedRequest>} reading */
-function pageOf({ data, ...reading }, cursor = '') {
-	const all = data?.items ?? []
-	const start = cursor ? all.findLastIndex(it => id(it) === cursor) + 1 || all.length : 0
-	const end = start + PAGE_SIZE
-	const page = data && { items: all.slice(start, end), next_cursor: end < all.length ? id(all[end - 1]) : null }
-	return { ...reading, key: `${reading.key} ${cursor}`, data: page }
+	const wanted = query.trim().toLowerCase().normalize()
+	const matches = (/** @type {LoggedRequest} */ it) =>
+		ns
+			? it.action === 'delete-session' && it.namespace === ns && it.target === query
+			: [it.id, it.target, it.namespace, it.token].some(text => text?.toLowerCase().normalize().includes(wanted))
+	return { ...reading, key: `${reading.key} ${query} ${ns}`, data: data && { ...data, items: data.items.filter(matches) } }
 }
 
 /** @param {keyof REQUEST_KINDS} kind Of the tab that is not shown. @param {string} query */
@@ -101,22 +107,22 @@ const noRequests = isAudit =>
 		: empty('No slow request was found', 'A request is listed if it takes longer than this setting of its node:', 'holdfastd --slow-request 500ms')
 
 /** @param {Route} route */
-export function requestsScreen({ params: { q, cursor, ...params } }) {
+export function requestsScreen({ params: { q, 'q.deleted_in': ns, ...params } }) {
 	const isAudit = params.kind === 'audit'
 	const kind = isAudit ? 'audit' : 'slow'
-	const reading = readRequests(kind, q)
+	const reading = readRequests(kind, q, ns)
 	const missing = reading.data?.missing?.join(', ')
-	const others = q && otherMatches(isAudit ? 'slow' : 'audit', q)
+	const others = q && !ns && otherMatches(isAudit ? 'slow' : 'audit', q)
 	const none = q ? empty(others ? 'No match on this tab' : 'No request matches', '') : noRequests(isAudit)
 	const main = [
 		heading('Requests', 'Each node keeps the last 256 of each kind.'),
 		switcher('tabs', 'Kind', [
-			['Slow', { kind: null, cursor: null }, !isAudit],
+			['Slow', { kind: null, cursor: null, q }, !isAudit],
 			[REQUEST_KINDS.audit, { kind: 'audit', cursor: null }, isAudit]
 		]),
 		filters(filter('Request id, target, namespace or token', 'q', q)),
 		missing && callout('warn', `The requests of ${missing} are missing`, 'A member is down, or did not respond in time.'),
-		list(REQUEST_KINDS[kind], pageOf(reading, cursor), { id, columns: columns(isAudit), none }),
+		list(ns ? `Deletions of the session ${q} in ${ns}` : REQUEST_KINDS[kind], pageOf(reading, PAGE_SIZE, id), { id, columns: columns(isAudit), none }),
 		others, h('p.detail', UNLISTED)
 	]
 	return { main }

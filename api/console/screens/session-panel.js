@@ -1,8 +1,8 @@
 // Beside a session: its tasks, its items, its fields and its state.
-import { bytes, command, commandLine, exact, expiry, facts, h, json, link, loaded, muted, number, pathIn, readPage, section } from '../kit.js'
+import { absence, bytes, command, commandLine, exact, expiry, facts, h, json, link, loaded, muted, number, readIn, section } from '../kit.js'
 import { progressOf, statusBadge, taskLink } from './task-words.js'
 
-/** @param {string} ns @param {string} id @param {List<Task>} reading */
+/** @type {Fn.tasksOf} */
 function tasksOf(ns, id, reading) {
 	const row = (/** @type {Task} */ task) =>
 		h('li', { key: task.id }, h('div', taskLink(task.id), statusBadge(task)), h('span.detail', progressOf(task)))
@@ -18,20 +18,21 @@ function tasksOf(ns, id, reading) {
 /** The items that end with the session. A chat's LangGraph thread has many, so it is one link. @param {string} ns @param {string} id */
 function itemsOf(ns, id) {
 	const [prefix, thread] = [`@session/${id}/`, `lg-py/t/ai-chat.${id}/`]
-	const hasThread = Boolean(readPage('items', { prefix: thread, limit: 1 }, pathIn(ns)).data?.items.length)
+	const hasThread = Boolean(readIn(ns, 'items', { prefix: thread, limit: 1 }).data?.items.length)
 	const row = (/** @type {Item} */ { key, size_bytes }) =>
 		h('li', { key }, h('div', link('items', { ns, prefix, key }, h('code', exact(key.slice(prefix.length) || key))), h('span.detail', bytes(size_bytes))))
+	const reading = readIn(ns, 'items', { prefix, limit: 20 })
 	return section(
 		'Items',
-		loaded(readPage('items', { prefix, limit: 20 }, pathIn(ns)), ({ items, next_cursor }) => [
-			items.length > 0 ? h('ul.items', items.map(row)) : !hasThread && muted('This session has no items.'),
+		loaded(reading, ({ items, next_cursor }) => [
+			items.length > 0 ? h('ul.items', items.map(row)) : !hasThread && absence(muted('This session has no items.'), reading),
 			next_cursor && h('p', link('items', { ns, prefix }, 'Show all')),
 			hasThread && h('p', link('items', { ns, prefix: thread }, 'The LangGraph thread'))
 		])
 	)
 }
 
-/** @param {string} ns @param {Session} session @param {List<Task> | undefined} tasks */
+/** @type {Fn.sessionPanel} */
 export function sessionPanel(ns, session, tasks) {
 	const { id, agent_id, user_id, owner, metadata, state = '{}' } = session
 	const details = facts([

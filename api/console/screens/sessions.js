@@ -1,7 +1,7 @@
 // The sessions of a namespace, by agent, user and status.
 import {
 	ago, badge, bytes, capital, choice, command, empty, exact, filter, filters, h, heading, link, list, number, oneLine,
-	pathIn, readPage, shorten
+	readIn, shorten, spelled
 } from '../kit.js'
 
 const TONES = { active: 'good', paused: 'warn', closed: 'grey' }
@@ -14,13 +14,15 @@ export const titleOf = ({ metadata }) => shorten(oneLine(metadata.title ?? ''), 
 
 /** @param {Route} route */
 export function sessionsScreen({ ns, params: { agent, user, status, cursor } }) {
-	const reading = readPage('sessions', { agent_id: agent, user_id: user, status, cursor }, pathIn(ns))
+	const [user_id, others] = spelled('user', user_id => readIn(ns, 'sessions', { user_id, limit: 1 }), user)
+	const reading = readIn(ns, 'sessions', { agent_id: agent, user_id, status, cursor })
 	const main = [
 		heading('Sessions', ''),
 		filters(
 			filter('Agent', 'agent', agent), filter('User', 'user', user),
 			choice('Status', 'status', status ?? '', [['', 'Any'], ...Object.keys(TONES).map(it => [it, capital(it)])])
 		),
+		others,
 		list('Newest first', reading, {
 			id: it => it.id,
 			columns: [

@@ -7,6 +7,8 @@ import {
 const isLoopback = /^(localhost|127(\.\d+){3}|\[::1\])$/.test(location.hostname)
 const mayAskForToken = location.protocol === 'https:' || isLoopback
 
+let isChecking = false
+
 /** @param {Caller} caller */
 function admit(caller) {
 	if (token() && caller.warning) askForToken(sentence(caller.warning))
@@ -15,11 +17,14 @@ function admit(caller) {
 }
 
 export async function identify() {
+	isChecking = true
+	redraw()
 	try {
 		admit(await bodyOf(await get('v1/whoami')))
 	} catch (error) {
 		access.refusal = asFailure(error).message
 	}
+	isChecking = false
 	redraw()
 }
 
@@ -36,8 +41,9 @@ refreshers.add(async () => {
 /** @param {Values} values */
 function signIn(values) {
 	const secret = values.token.trim()
+	if (isChecking) return
 	if (!/^[!-~]+$/.test(secret)) return askForToken('A token has only ASCII characters, and no spaces.')
-	access.caller = null
+	Object.assign(access, { caller: null, refusal: '' })
 	setToken(secret)
 	return identify()
 }
@@ -46,7 +52,7 @@ const form = () =>
 	h(
 		'form', { onsubmit: submitTo(signIn) },
 		field('Token', { name: 'token', type: 'password', required: true, autofocus: true }),
-		h('button.primary', 'Sign in'),
+		h('button.primary', { 'aria-disabled': isChecking && 'true' }, isChecking ? 'Signing in…' : 'Sign in'),
 		h('p.muted', 'The token is kept until you close this tab. To create one, run this on a member:'),
 		commandLine('sudo holdfast -e /var/lib/holdfast token create oncall admin')
 	)

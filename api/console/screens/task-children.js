@@ -1,5 +1,5 @@
 // The children of one task, in pages and by status. The failed ones come first.
-import { button, choice, h, keep, loaded, number, pathIn, readPage, redraw, section, valuesOf } from '../kit.js'
+import { absence, button, choice, currentRoute, go, h, linkWith, loaded, number, readIn, section, valuesOf } from '../kit.js'
 import { STATUSES, statusBadge, taskLink } from './task-words.js'
 
 const FILTERS = [['', 'Any'], ...Object.entries(STATUSES).map(([status, [, name]]) => [status, name])]
@@ -9,16 +9,14 @@ const row = task => h('li', { class: STATUSES[task.status][0], key: task.id }, h
 
 /** @param {string} ns @param {Task} task */
 export function childList(ns, { id, children }) {
-	const state = keep(`children ${ns} ${id}`, () => ({ status: '', cursor: '' }))
-	const readChildren = (/** @type {Params} */ params) => readPage('tasks', { parent: id, ...params }, pathIn(ns))
-	const show = (/** @type {Partial<typeof state>} */ changes) => {
-		Object.assign(state, changes)
-		redraw()
-	}
+	const { 'task.status': status = '', 'task.cursor': cursor } = currentRoute().params
+	const readChildren = (/** @type {Params} */ params) => readIn(ns, 'tasks', { parent: id, ...params })
+	const show = (/** @type {string} */ status, cursor = '') => go(linkWith({ 'task.status': status, 'task.cursor': cursor }))
 	const newest = readChildren({}).data
 	if (!newest?.items.length) return null
 	const hasPages = Boolean(newest.next_cursor)
-	const failed = hasPages && !state.status && !state.cursor ? readChildren({ status: 'failed' }).data : undefined
+	const failed = hasPages && !status && !cursor ? readChildren({ status: 'failed' }).data : undefined
+	const reading = readChildren({ status, cursor })
 
 	/** @param {Page<Task>} page */
 	function rows({ items, next_cursor }) {
@@ -26,19 +24,19 @@ export function childList(ns, { id, children }) {
 		const all = [...first, ...items.filter(it => !first.some(({ id }) => id === it.id))]
 		return [
 			failed?.next_cursor && h('p.detail', 'More may have failed. Choose that status to see all.'),
-			all.length > 0 ? h('ol.history.children', all.map(row)) : h('p.muted', next_cursor ? 'No match so far.' : 'No match.'),
-			(state.cursor || next_cursor) && h(
+			all.length > 0 ? h('ol.history.children', all.map(row)) : absence(h('p.muted', 'No match.'), reading),
+			(cursor || next_cursor) && h(
 				'div.tools',
-				state.cursor && button('First page', () => show({ cursor: '' })),
-				next_cursor && button(all.length > 0 ? 'Next page' : 'Keep searching', () => show({ cursor: next_cursor }))
+				cursor && button('First page', () => show(status)),
+				next_cursor && button(all.length > 0 ? 'Next page' : 'Keep searching', () => show(status, next_cursor))
 			)
 		]
 	}
 
-	const oninput = (/** @type {Event} */ event) => show({ status: valuesOf(event).status, cursor: '' })
+	const oninput = (/** @type {Event} */ event) => show(valuesOf(event).status)
 	return section(
 		'Children', h('p.detail', `${number(children)} unfinished. Failed ones come first, then the newest.`),
-		hasPages && h('form', { oninput }, choice('Status', 'status', state.status, FILTERS)),
-		loaded(readChildren(state), rows)
+		(hasPages || status) && h('form', { oninput }, choice('Status', 'status', status, FILTERS)),
+		loaded(reading, rows)
 	)
 }

@@ -45,7 +45,7 @@ export const onWorker = holder => (holder ? ` on ${holder.split('/').pop()}` : '
 
 export const OUTAGE = 'Waiting for its provider'
 
-/** A task keeps its error after the wait, so the error's type alone is not enough. @param {Pick<Task, 'waiting' | 'error'>} task */
+/** @type {Fn.waitsForProvider} */
 export const waitsForProvider = ({ waiting, error }) => waiting?.reason === 'backoff' && error?.type === 'outage'
 
 /** @param {Task} task */

@@ -5,8 +5,10 @@ import {
 } from '../kit.js'
 import { taskButtons } from '../actions/task.js'
 import { childList } from './task-children.js'
-import { stepList } from './task-steps.js'
+import { hasStoredOutcomes, stepList } from './task-steps.js'
 import { OUTAGE, STATUSES, onWorker, reasonOf, statusBadge, taskLink, waitsForProvider } from './task-words.js'
+
+const KEPT_ATTEMPTS = 5
 
 /** @param {Task} task */
 function whyItWaits({ waiting, error, attempt, max_attempts, blocked_by, suspended_on, children = 0, waits_for_children }) {
@@ -27,7 +29,7 @@ function whyItWaits({ waiting, error, attempt, max_attempts, blocked_by, suspend
 	return callout('warn', name, explanation, due, other)
 }
 
-/** @param {string} tone @param {Child} text @param {string | null} at @param {Child[]} details */
+/** @type {Fn.step} */
 const step = (tone, text, at, ...details) => h('li', { class: tone }, h('div', h('span', text), at && time(at)), details)
 
 /** @param {Pick<Attempt, 'error' | 'holder'>} attempt */
@@ -43,7 +45,7 @@ function history(task) {
 		` ${['cancelled', 'effects-kept'].includes(it.error?.type ?? '') ? 'was cancelled' : 'failed'}${it.started_at ? ` after ${between(it.started_at, it.ended_at)}` : ''}`
 	const current = h('b', `Attempt ${attempt}`)
 	return h(
-		'ol.history', step('', 'Created', task.created_at),
+		'ol.history', step('', 'Created', task.created_at, attempts.length >= KEPT_ATTEMPTS && h('p.detail', `Only the last ${KEPT_ATTEMPTS} unsuccessful attempts are kept.`)),
 		attempts.map(it => step('bad', [h('b', `Attempt ${it.attempt}`), ending(it)], it.ended_at, errorOf(it))),
 		attempts.length === 0 && error && step('bad', 'The last error', null, errorOf({ error, holder: null })),
 		status === 'queued' && !task.suspended_on && isAhead(task.run_at) && step('', `Attempt ${attempt + 1} is due`, task.run_at),
@@ -86,7 +88,7 @@ export function taskPanel(ns, id) {
 	const value = (/** @type {string} */ title, /** @type {string | undefined} */ text) =>
 		text && text !== 'null' && section(title, json(`${id}-${title.toLowerCase()}`, text))
 	const body = (/** @type {Task} */ task) => [
-		h('section', whyItWaits(task), taskButtons(ns, task)), section('History', history(task)),
+		h('section', whyItWaits(task), taskButtons(ns, task, Boolean(task.ended_at) && hasStoredOutcomes(ns, task))), section('History', history(task)),
 		Boolean(task.steps) && section('Steps', stepList(ns, id)), childList(ns, task),
 		h('section', details(ns, task)), value('Payload', task.payload), value('Progress', task.progress),
 		value('Result', task.result),

@@ -216,6 +216,13 @@ async function begin(action, ns, reach = focus) {
   return dialog
 }
 
+/** On a busy machine, a member's health or the leader can change while the dialog is open. */
+const confirmAgainIfAsked = (dialog, verb) =>
+  until(async () => {
+    if (await dialog.getByText('confirm again').isVisible()) await press(buttonOf(dialog, verb), focus)
+    return dialog.isHidden()
+  })
+
 for (const [name, action] of Object.entries(ACTIONS)) {
   test(name, async (t) => {
     const { ns, call } = await prepare(action)
@@ -237,6 +244,7 @@ for (const [name, action] of Object.entries(ACTIONS)) {
       const dialog = await begin(action, ns, tabTo)
       if (action.verb && action.view !== 'overview') await shows(dialog, `In the namespace ${ns}`)
       if (action.verb) await press(buttonOf(dialog, action.verb), tabTo)
+      if (action.view === 'overview') await confirmAgainIfAsked(dialog, action.verb)
       await written
       await dialog.waitFor({ state: 'detached' })
       await action.check(call)
@@ -262,6 +270,6 @@ test('a deletion needs the right id, and spares an item that has changed', async
 
   await call('PUT', `/items/${encodeURIComponent(KEY)}`, 2)
   await page.keyboard.type(`${KEY.at(-1)}\n`)
-  await shows(dialog.getByRole('alert'), 'so it was not deleted')
+  await shows(dialog.getByRole('alert'), 'so nothing was done')
   assert.equal(await call('GET', `/items/${encodeURIComponent(KEY)}`), 2)
 })

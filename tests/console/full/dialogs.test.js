@@ -4,7 +4,7 @@ import { after, afterEach, beforeEach, test } from 'node:test'
 
 import { assertClean, launchBrowser, openPage, visit } from '../lib/browser.js'
 import { startCluster, until } from '../lib/cluster.js'
-import { buttonOf, shows } from '../lib/page.js'
+import { buttonOf, shows, skipAhead } from '../lib/page.js'
 import { registerWorker, times } from '../lib/shop.js'
 import { createTasks, startParent, startTask } from '../lib/tasks.js'
 
@@ -37,6 +37,20 @@ async function confirm(typed) {
   await dialog.getByRole('button').last().click()
   await dialog.waitFor({ state: 'detached' })
   return (await page.locator('[aria-live] p').last().textContent()).replace(/\u202f/g, '')
+}
+
+/** Confirms, and expects to be asked again. */
+async function confirmInVain() {
+  await dialog.getByRole('button').last().click()
+  await shows(dialog.getByRole('alert'), 'It has changed since it was shown, so nothing was done')
+}
+
+/** Until the test ends, the screen stays as it is, so only an action's own reads can notice a change. */
+async function pauseAt(t, view) {
+  await page.keyboard.press('Escape')
+  await visit(page, view.replace('NS', ns))
+  await page.getByRole('button', { name: 'Pause updates' }).click()
+  t.after(() => page.reload())
 }
 
 /** The task "whole" of the agent "bot" waits for three running children of another agent. */
@@ -144,6 +158,8 @@ test('a size quota takes what the command line takes', async () => {
   for (const [label, text] of [
     ['Size', '10 GX'],
     ['Size', '0'],
+    ['Size', '1 5G'],
+    ['Unfinished tasks', '1 5'],
     ['Unfinished tasks', '1.5'],
     ['Unfinished tasks', '1K'],
   ]) {
@@ -204,6 +220,136 @@ test('a key is shown with all its spaces, and can be typed as it is shown', asyn
   await assert.rejects(call('GET', '/items/a%20%20b'), { status: 404 })
 })
 
+test('a key with decomposed accents is shown as such, and is found and confirmed as it is typed', async () => {
+  const [typed, stored] = ['caf\u00e9', 'cafe\u0301']
+  await call('PUT', `/items/${encodeURIComponent(stored)}`, 1)
+  await visit(page, `items?ns=${ns}&prefix=${encodeURIComponent(typed)}`)
+  await shows(page.locator('tbody'), 'cafe\\u0301')
+  await visit(page, `find?ns=${ns}&q=${encodeURIComponent(typed)}`)
+  await page.getByRole('complementary', { name: 'cafe\\u0301' }).waitFor()
+
+  await call('PUT', `/items/${encodeURIComponent(typed)}`, 2)
+  await visit(page, `items?ns=${ns}&prefix=${encodeURIComponent(typed)}`)
+  await page.locator('p', { hasText: 'has matches too' }).getByRole('link').click()
+  await page.locator('tbody').getByRole('link', { name: 'cafe\\u0301' }).click()
+  await buttonOf(page, 'Delete…').click()
+  await confirm(typed)
+  assert.deepEqual(
+    (await call('GET', '/items')).items.map((it) => it.key),
+    [typed],
+  )
+})
+
+test('a cancellation names the children that were created after the dialog had opened', async (t) => {
+  await createTasks(cluster, ns, [{ id: 'whole', agent_id: 'bot' }])
+  await pauseAt(t, 'agents?ns=NS&id=bot&task=whole')
+  assert.doesNotMatch(await open('agents?ns=NS&id=bot&task=whole', 'Cancel task…'), /child/)
+  await startFamily()
+
+  await confirmInVain()
+  await shows(dialog, 'also cancels its 3 unfinished children')
+  assert.equal((await task('whole')).status, 'queued')
+  assert.equal(await confirm(), 'whole is cancelled.')
+})
+
+test('a cancellation spares a task that starts after the last check', async (t) => {
+  await createTasks(cluster, ns, [{ id: 't', agent_id: 'bot' }])
+  const worker = await registerWorker(cluster, ns, 'bot', 'w')
+  await page.route('**/tasks/t/cancel', (route) => worker.take(1).then(() => route.continue()))
+  t.after(() => page.unrouteAll())
+  await page.reload()
+  await open('agents?ns=NS&id=bot&task=t', 'Cancel task…')
+
+  await confirmInVain()
+  await shows(dialog, 'Its worker is asked to stop it')
+  assert.equal((await task('t')).cancelling, false)
+})
+
+test('an open dialog follows its task, and offers nothing once that has ended', async () => {
+  const post = await startTask(cluster, ns, { id: 't', agent_id: 'bot' })
+  await open('agents?ns=NS&id=bot&task=t', 'Cancel task…')
+  await post('complete')
+  await skipAhead(page, 5000)
+  await shows(dialog, 'This task has ended with the status succeeded')
+  assert.ok(await buttonOf(dialog, 'Cancel task').isDisabled())
+})
+
+test('a signal is not sent unasked to a task that now waits for another', async () => {
+  const post = await startTask(cluster, ns, { id: 't', agent_id: 'bot' })
+  await open('agents?ns=NS&id=bot&task=t', 'Send signal…')
+  await dialog.getByLabel('Name').fill('aproval')
+  await post('suspend', { name: 'approval', timeout_ms: 600_000 })
+  await confirmInVain()
+  await shows(dialog, 'The task keeps waiting for approval')
+})
+
+test("a limit leaves a colleague's change to the other one, and asks before it replaces one", async () => {
+  const limits = async () => {
+    const { max_running, max_starts_per_minute } = await call('GET', '/agents/bot')
+    return [max_running, max_starts_per_minute]
+  }
+  await call('PUT', '/agents/bot', { max_running: 2, max_starts_per_minute: 10 })
+  await open('agents?ns=NS&id=bot', 'Limit…')
+  await dialog.getByLabel('Tasks at a time').fill('3')
+  await call('PATCH', '/agents/bot', { max_starts_per_minute: 20 })
+  await confirm()
+  assert.deepEqual(await limits(), [3, 20])
+
+  await shows(page, 'at most 3 tasks')
+  await open('agents?ns=NS&id=bot', 'Limit…')
+  await dialog.getByLabel('Tasks at a time').fill('4')
+  await call('PATCH', '/agents/bot', { max_running: 1, max_starts_per_minute: 30 })
+  await confirmInVain()
+  await shows(dialog, 'Tasks at a time · present limit: 1')
+  assert.equal(await dialog.getByLabel('Starts per minute').inputValue(), '30')
+  await confirm()
+  assert.deepEqual(await limits(), [4, 30])
+})
+
+test("a pause does not silently shorten a colleague's", async () => {
+  await call('PUT', '/agents/bot', {})
+  await open('agents?ns=NS&id=bot', 'Pause…')
+  const { paused_until } = await call('PATCH', '/agents/bot', { pause_ms: 86_400_000 })
+  await confirmInVain()
+  await shows(dialog, 'This replaces its present pause')
+  assert.equal((await call('GET', '/agents/bot')).paused_until, paused_until)
+})
+
+test('a quota that the use has reached meanwhile needs the confirmation too', async (t) => {
+  await pauseAt(t, 'namespaces?prefix=NS')
+  await open('namespaces?prefix=NS', 'Quotas of')
+  await dialog.getByLabel('Size').fill('50K')
+  await call('PUT', '/items/large', 'x'.repeat(100_000))
+  await dialog.getByLabel('Size').press('Enter')
+  await shows(dialog, 'Writes will be rejected at once')
+  assert.equal((await call('GET', '')).quotas.max_bytes, null)
+})
+
+test('a retry of a task that has succeeded meanwhile says that nothing was done', async (t) => {
+  await (
+    await startTask(cluster, ns, { id: 't', agent_id: 'bot' })
+  )('fail', { retry: false })
+  await pauseAt(t, 'agents?ns=NS&id=bot&task=t')
+  const { epoch } = await call('POST', '/tasks/t/retry')
+  await call('POST', '/tasks/t/complete', { epoch })
+  await buttonOf(page, 'Retry').click()
+  await shows(page.locator('.notice'), 'It has changed since it was shown, so nothing was done.')
+  await shows(page.locator('.panel > header'), 'Succeeded')
+})
+
+test("a retry says when the parent has stored its children's outcomes", async () => {
+  const post = await startTask(cluster, ns, { id: 'whole', agent_id: 'bot' })
+  await (
+    await startTask(cluster, ns, { id: 'key-7', agent_id: 'parts', parent: 'whole' })
+  )('fail', { retry: false })
+  await post('steps', { name: '$holdfast/children/key/0', value: [] })
+  await post('fail', { retry: false })
+  for (const id of ['whole', 'key-7']) {
+    await visit(page, `agents?ns=${ns}&id=bot&task=${id}`)
+    await shows(page.getByRole('complementary', { name: id }), 'a repaired child changes nothing')
+  }
+})
+
 // The page's own node, whose list of requests cannot be missing.
 const local = cluster.client({ endpoints: cluster.nodes[0].url })
 
@@ -221,8 +367,11 @@ test('the dialog says that a drained member can still lead, and that the last on
   await page.reload()
   for (const name of ['n2', 'n3']) await buttonOf(page, `Undo drain ${name}`).waitFor()
   assert.match(await open('overview', 'Drain n1'), /the cluster will refuse this/)
-  await buttonOf(dialog, 'Drain').click()
-  await shows(dialog.getByRole('alert'), 'No other voter can become leader')
+  // On a busy machine, the leader can change meanwhile, and the dialog then asks again.
+  await until(async () => {
+    await buttonOf(dialog, 'Drain').click()
+    return (await dialog.getByRole('alert').textContent()).includes('No other voter can become leader')
+  })
 })
 
 test('the list of requests names each administrative change', async () => {
@@ -233,4 +382,43 @@ test('the list of requests names each administrative change', async () => {
   for (const name of ['Drain', 'Undo drain', 'Change quotas'])
     assert.ok(actions.includes(name), `${name} is not in ${actions}`)
   await shows(page.getByRole('row', { name: ns }), 'max_tasks:5')
+})
+
+test('the list of requests tells the creation of a token from the steps of its rotation', async () => {
+  const token = (...words) => cluster.cli('-e', cluster.nodes[0].url, 'token', ...words)
+  token('create', 'web', 'read')
+  for (const flags of [[], ['--undo'], [], ['--finish']]) token('rotate', 'web', ...flags)
+  token('set', 'web', 'write')
+  await visit(page, 'requests?kind=audit&q=web')
+  await page.reload()
+  await shows(page.locator('tbody'), 'web')
+  assert.deepEqual((await page.locator('td[data-label=Action] b').allTextContents()).reverse(), [
+    'Create token',
+    'Rotate token',
+    'Undo rotation',
+    'Rotate token',
+    'Finish rotation',
+    'Change token',
+  ])
+})
+
+// This test is the last, because it leaves a node dead.
+test('the drain dialog notices a member that has died since it opened', async (t) => {
+  await setDrained('n2', false)
+  await until(async () => (await local.request('GET', '/v1/cluster')).body.members.every((it) => it.healthy))
+  await page.reload()
+  await pauseAt(t, 'overview')
+  await open('overview', 'Drain n2')
+  await cluster.stopNode(cluster.nodes[2])
+  await until(async () =>
+    (await local.request('GET', '/v1/cluster')).body.members.some(
+      (it) => it.name === 'n3' && it.last_contact_ms > 2000,
+    ),
+  )
+
+  await confirmInVain()
+  assert.doesNotMatch(await dialog.innerText(), /n3/)
+  await open('overview', 'Drain n3')
+  await shows(dialog, 'n3 is unreachable')
+  assert.doesNotMatch(await dialog.innerText(), /serves clients/)
 })

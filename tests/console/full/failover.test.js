@@ -1,10 +1,11 @@
-// The console while nodes die. The tests share one cluster, and follow each other.
+// The console while nodes die or are cut off. Most tests share one cluster, and follow each other.
 import assert from 'node:assert/strict'
 import { after, afterEach, test } from 'node:test'
 
 import { assertClean, findingsOfAxe, launchBrowser, openPage, signIn, visit } from '../lib/browser.js'
-import { startCluster, until } from '../lib/cluster.js'
+import { PATIENCE_MS, startCluster, until } from '../lib/cluster.js'
 import { apiRequests, buttonOf, eventNumbers, isStream, shows, showsEvent, skipAhead } from '../lib/page.js'
+import { startDivisibleCluster } from '../lib/proxies.js'
 import { VIEWS, fillShop, registerWorker, times } from '../lib/shop.js'
 import { createTasks, failTasks } from '../lib/tasks.js'
 
@@ -179,4 +180,39 @@ test('when its node is gone, the contents stay, with their age and links to the 
       .map((it) => page.url().replace(nodes[0].url, it.url))
       .sort(),
   )
+})
+
+test('during a partition, each side says what it knows, and the isolated one catches up afterwards', async () => {
+  const divided = await startDivisibleCluster()
+  const alone = await divided.leader()
+  const others = divided.nodes.filter((it) => it !== alone)
+  const majority = divided.client({ endpoints: others.map((it) => it.url), deadline_ms: PATIENCE_MS })
+  const append = (data) =>
+    majority.request('POST', `${NS}/sessions/chat/events`, {
+      body: { create: {}, events: [{ type: 'message', data }] },
+    })
+  await append('before')
+  await page?.close()
+  page = await openPage(browser, `${alone.url}/ui/#/sessions?ns=default&id=chat`)
+  const dialog = page.getByRole('dialog')
+  await showsEvent(page, 1)
+  await buttonOf(page, 'Delete…').click()
+  await dialog.getByLabel('To confirm').fill('chat')
+
+  divided.isolate(alone)
+  await append('meanwhile')
+  await shows(page, `${alone.name} has no leader`)
+  await page.keyboard.press('Enter')
+  await shows(dialog, 'This node cannot accept writes at the moment')
+  assert.deepEqual(await eventNumbers(page), [1])
+  const other = await openPage(browser, others[0].url)
+  await other.getByRole('row', { name: new RegExp(`${alone.name}.*Unreachable`) }).waitFor()
+  await shows(other, 'The cluster is working, but not all members are healthy')
+  await other.close()
+
+  divided.heal()
+  await showsEvent(page, 2)
+  await page.getByText(`Live from ${alone.name}`).waitFor()
+  assert.deepEqual(await page.locator('.events pre').allTextContents(), ['before', 'meanwhile'])
+  assert.ok(apiRequests(page).every((it) => it.method() === 'GET'))
 })

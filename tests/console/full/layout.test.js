@@ -59,6 +59,33 @@ test("the members' table fits its card at 1280 px in DejaVu Sans", async () => {
   assert.deepEqual(await findingsOfLayout(page), [])
 })
 
+test("the search field's placeholder fits at 1280 px", async () => {
+  await resize(1280)
+  await visit(page, 'overview')
+  const search = page.locator('#search')
+  await search.fill(await search.getAttribute('placeholder'))
+  for (const font of FONTS) {
+    await useFont(page, font)
+    assert.ok(await search.evaluate((it) => it.scrollWidth <= it.clientWidth), font)
+  }
+})
+
+test("a namespace of 63 characters does not break a token's name in the list of requests", async () => {
+  const name = 'n'.repeat(63)
+  const admin = cluster.client({ endpoints: cluster.nodes[0].url, token: cluster.newToken('admin', 'admin') })
+  await admin.request('PUT', `/v1/namespaces/${name}`, { body: {} })
+  await resize(1280)
+  await visit(page, `requests?kind=audit&q=${name}`)
+  await useFont(page, 'DejaVu Sans')
+  const cells = page.locator('td[data-label=Token]', { hasText: 'admin' })
+  const lines = await cells.first().evaluate((cell) => {
+    const range = new Range()
+    range.selectNodeContents(cell)
+    return range.getClientRects().length
+  })
+  assert.equal(lines, 1)
+})
+
 test('in a narrow window, a link and a look-up show the panel, and closing it shows the list', async () => {
   await createTasks(
     cluster,

@@ -4,7 +4,7 @@ import { after, afterEach, beforeEach, test } from 'node:test'
 
 import { assertClean, launchBrowser, openPage, visit } from '../lib/browser.js'
 import { startCluster, until } from '../lib/cluster.js'
-import { buttonOf, shows, skipAhead } from '../lib/page.js'
+import { buttonOf, eventNumbers, shows, showsEvent, skipAhead } from '../lib/page.js'
 import { registerWorker, times } from '../lib/shop.js'
 import { createTasks, failTasks, startParent, startTask } from '../lib/tasks.js'
 
@@ -101,6 +101,25 @@ test('a failed child comes first among 120, and every child can be reached', asy
   await until(async () => String(await shown.locator('a').allTextContents()) === 'part-0')
 })
 
+test("the URL keeps the filter of a task's children, until another task is opened", async () => {
+  await startParent(
+    cluster,
+    'default',
+    { id: 'many', agent_id: 'manies' },
+    times(51, (i) => ({ id: `some-${i}`, agent_id: 'somes' })),
+  )
+  await api('POST', `${NS}/tasks/some-0/cancel`)
+  await visit(page, 'agents?ns=default&id=manies&task=many')
+  await page.getByLabel('Status').selectOption('Cancelled')
+  await page.getByRole('link', { name: 'some-0' }).waitFor()
+  await page.reload()
+  assert.equal(await page.getByLabel('Status').inputValue(), 'cancelled')
+  assert.equal(
+    await page.getByRole('link', { name: 'some-0' }).getAttribute('href'),
+    '#/agents?ns=default&id=manies&task=some-0',
+  )
+})
+
 test('namespaces are searched by size and by quota', async () => {
   for (const [name, size, max_bytes] of [
     ['shop-a', 10, null],
@@ -145,7 +164,7 @@ test('the look-up finds a user who has only sessions', async () => {
   await visit(page, 'agents?ns=default')
   await lookUp('bea')
   assert.deepEqual(await page.locator('.offers a').allTextContents(), ['The sessions of this user'])
-  await shows(page, 'This user has no tasks.')
+  await shows(page, "There are none, also in this user's sessions.")
 })
 
 test("the look-up says why a user's task waits", async () => {
@@ -245,4 +264,108 @@ test('a session shows its first 20 items, and links to all of them and to its La
   await section.getByRole('link', { name: names[0] }).click()
   await shows(page, '"a note"')
   await until(async () => (await firstCells()).length === 21)
+})
+
+test('the look-up claims nothing about a node that has not responded, or about a read that has failed', async (t) => {
+  t.after(() => page.unroute('**/v1/requests?*').then(() => page.unroute('**/sessions/broken')))
+  await page.route('**/v1/requests?*', (route) => route.fulfill({ json: { items: [], missing: ['n2'] } }))
+  await page.route('**/sessions/broken', (route) => route.fulfill({ status: 500 }))
+  for (const [id, gap] of [
+    ['1'.repeat(24), 'n2 did not respond'],
+    ['broken', 'Not everything could be read'],
+  ]) {
+    await visit(page, `find?ns=default&q=${id}`)
+    await shows(page, gap)
+    assert.doesNotMatch(await page.locator('main').innerText(), /No node lists|has no session/)
+  }
+})
+
+test("a deleted session links to its own deletion, and not to a similar one's", async () => {
+  await api('PUT', '/v1/namespaces/other', {})
+  for (const path of [`${NS}/sessions/s1`, `${NS}/sessions/s10`, '/v1/namespaces/other/sessions/s1']) {
+    await api('PUT', path, {})
+    await api('DELETE', path)
+  }
+  await visit(page, 'sessions?ns=default&id=s1')
+  await page.getByRole('link', { name: 'See the request' }).click()
+  await page.locator('tbody').waitFor()
+  const cells = page.locator('td[data-label=Action] code, td[data-label=Namespace]')
+  assert.deepEqual(await cells.allTextContents(), ['s1', 'default'])
+  await search(page.getByLabel('Request id'), 's10')
+  assert.deepEqual(await cells.allTextContents(), ['s10', 'default'])
+})
+
+const appendAll = (id, all) =>
+  api('POST', `${NS}/sessions/${id}/events`, { create: {}, events: all.map((data) => ({ type: 'message', data })) })
+
+test('a message whose later version is not loaded does not claim to await approval', async () => {
+  const version = (state) => ({ id: 'answer', role: 'assistant', parts: [{ type: 'tool-pay', state }] })
+  await appendAll('approved', [...times(49, String), version('approval-requested'), version('output-available')])
+  await visit(page, 'sessions?ns=default&id=approved&at=1')
+  assert.deepEqual(await page.locator('.call .badge').allTextContents(), ['Approval requested'])
+  await buttonOf(page, 'Show later events').click()
+  await shows(page.locator('.call'), 'Completed')
+})
+
+test('the URL follows the earlier and later events that are shown', async () => {
+  await appendAll('shared', times(170, String))
+  await visit(page, 'sessions?ns=default&id=shared')
+  for (const [label, first, shown] of [
+    ['Show earlier events', 71, 100],
+    ['Show later events', 121, 100],
+  ]) {
+    await buttonOf(page, label).click()
+    await showsEvent(page, first)
+    assert.equal((await eventNumbers(page)).length, shown)
+    await page.reload()
+    await page.locator('.events').waitFor()
+    assert.equal((await eventNumbers(page))[0], first)
+  }
+})
+
+test('an event with only error.message is shown as an error', async () => {
+  await appendAll('failing', [{ error: { message: '529 Overloaded' } }])
+  await visit(page, 'sessions?ns=default&id=failing')
+  assert.deepEqual(await page.locator('.aside.bad pre').allTextContents(), ['529 Overloaded'])
+})
+
+test("a task's page says which failures and attempts it lacks", async () => {
+  const post = await startTask(cluster, 'default', { id: 'flaky', agent_id: 'flaky', max_attempts: 9 })
+  for (let i = 0; i < 101; i++) await post('steps', { name: `$holdfast/failure/${i}`, value: { step: 'ask' } })
+  await post('fail', { delay_ms: 0 })
+  await failTasks(cluster, 'default', await registerWorker(cluster, 'default', 'flaky', 'w'), 5, {}, { delay_ms: 0 })
+  await visit(page, 'agents?ns=default&id=flaky&task=flaky')
+  await shows(page, 'Only the newest 100 of 101 failures are shown')
+  await shows(page, 'Only the last 5 unsuccessful attempts are kept')
+})
+
+// The following tests fill the node's rankings, so they come last.
+test('the order by size covers all pages, with and without a search', async () => {
+  const names = times(101, (i) => `many-${100 + i}`)
+  await Promise.all(names.map((name) => api('PUT', `/v1/namespaces/${name}`, {})))
+  await api('PUT', '/v1/namespaces/many-200/items/data', 'x'.repeat(100))
+  const all = (await api('GET', '/v1/namespaces?limit=500')).items.map((it) => it.name)
+  await until(async () => (await api('GET', '/v1/namespaces?sort=bytes')).total === all.length)
+  for (const [search, expected] of [
+    ['&prefix=many', names],
+    ['', all],
+  ]) {
+    await visit(page, `namespaces?sort=bytes${search}`)
+    const first = await firstCells()
+    await nextPage()
+    assert.ok(
+      first.indexOf('many-200') >= 0 && first.slice(0, first.indexOf('many-200')).every((it) => !names.includes(it)),
+    )
+    assert.deepEqual([...first, ...(await firstCells())].sort(), expected.toSorted())
+  }
+})
+
+test('the overview says so if it has examined only 100 of the agents with waiting tasks', async () => {
+  await createTasks(
+    cluster,
+    'default',
+    times(101, (i) => ({ agent_id: `idle-${i}` })),
+  )
+  await visit(page, 'overview')
+  await refreshUntil(() => page.getByText('More than 100 agents have waiting tasks').isVisible())
 })

@@ -46,7 +46,7 @@ test('what happened in earlier attempts?', async () => {
 
 test('which tenant fills the disk?', async () => {
   await click('Namespaces', 'By size')
-  await shows(page, 'The first 100')
+  await shows(page, 'Largest first')
   assert.match(await page.locator('tbody tr').first().textContent(), /^research912\sKiB of 1\sMiB/)
 })
 

@@ -88,6 +88,13 @@ test('the next page continues the list', async () => {
   await shows(page.locator('tbody tr').first(), 'tenant-0049')
 })
 
+test('the second page by size says that it has sorted only 10 000 namespaces', async () => {
+  await load('namespaces?sort=bytes')
+  await page.getByRole('link', { name: 'Next page' }).click()
+  await shows(page, /Only the first 10\s000 by name were sorted/)
+  assert.equal(await page.locator('tbody tr').count(), 100)
+})
+
 test('an empty page with a cursor offers to search on', async () => {
   for (const [i, agent_id] of [...times(50, () => 'other'), 'bot'].entries()) {
     await api('PUT', `${NS}/schedules/s${100 + i}`, { cron: '0 9 29 2 *', task: { agent_id } })

@@ -78,6 +78,18 @@ test('an open tab notices that the rights of its token have changed', async () =
   assert.ok(await buttonOf(page, 'Delete…').isEnabled())
 })
 
+test('the form shows that it is waiting for the node', async () => {
+  const slow = await openPage(browser, link, { ignoreHTTPSErrors: true, usesRoutes: true })
+  const { promise, resolve } = Promise.withResolvers()
+  await slow.getByLabel('Token').fill(cluster.token)
+  await slow.route('**/v1/whoami', (route) => promise.then(() => route.continue()), { times: 1 })
+  await slow.keyboard.press('Enter')
+  await buttonOf(slow, 'Signing in…').waitFor()
+  resolve()
+  await buttonOf(slow, 'Sign out').waitFor()
+  await slow.close()
+})
+
 test('after tls-required, the page links to itself with https://', async () => {
   const plain = await openPage(browser, link.replace('https:', 'http:'), { usesRoutes: true })
   await plain.getByLabel('Token').fill(cluster.token)

@@ -6,6 +6,7 @@ import { assertClean, launchBrowser, openPage, visit } from '../lib/browser.js'
 import { startCluster, until } from '../lib/cluster.js'
 import { buttonOf, isStream, shows, showsEvent, skipAhead } from '../lib/page.js'
 import { times } from '../lib/shop.js'
+import { createTasks } from '../lib/tasks.js'
 
 const NS = '/v1/namespaces/default'
 
@@ -118,6 +119,46 @@ test('a session scrolls only while its end is in view', async () => {
   await showsEvent(page, 60)
   assert.equal(await page.evaluate(() => scrollY), 100)
 })
+
+/** A click by Playwright would first scroll to the link. */
+async function followLink(name) {
+  const href = await page.getByRole('link', { name, exact: true }).getAttribute('href')
+  await visit(page, href.slice('#/'.length))
+}
+
+for (const width of [1280, 390]) {
+  test(`at ${width} px, a session keeps the reader's place across a task's panel and the JSON view`, async () => {
+    const id = `place-${width}`
+    const bottomOf = (seq) =>
+      page
+        .locator('.events li')
+        .nth(seq - 1)
+        .evaluate((it) => it.getBoundingClientRect().bottom)
+    const detours = [
+      [id, 'Close the panel'],
+      ['JSON', 'Conversation'],
+    ]
+    await page.setViewportSize({ width, height: 800 })
+    await createTasks(cluster, 'default', [{ id, agent_id: 'bot', session_id: id }])
+    await follow(id, 20)
+
+    for (const [i, links] of detours.entries()) {
+      for (const name of links) await followLink(name)
+      await append(id, 1)
+      await showsEvent(page, 21 + i)
+      assert.ok((await bottomOf(21 + i)) <= 800, `it has stopped following after ${links}`)
+    }
+    await page
+      .locator('.events li')
+      .nth(9)
+      .evaluate((it) => it.scrollIntoView())
+    const before = await bottomOf(10)
+    for (const links of detours) {
+      for (const name of links) await followLink(name)
+      assert.ok(Math.abs((await bottomOf(10)) - before) <= 1, `it has moved after ${links}`)
+    }
+  })
+}
 
 test('screen readers hear finished events, but no drafts', async () => {
   const heard = page.locator('[aria-live]')

@@ -5,7 +5,7 @@ import { after, afterEach, test } from 'node:test'
 import { assertClean, launchBrowser, openPage, visit } from '../lib/browser.js'
 import { startCluster } from '../lib/cluster.js'
 import { apiRequests, shows } from '../lib/page.js'
-import { registerWorker } from '../lib/shop.js'
+import { registerWorker, times } from '../lib/shop.js'
 import { createTasks, failTasks } from '../lib/tasks.js'
 
 const HOUR_MS = 3_600_000
@@ -131,6 +131,7 @@ test('the unsuccessful tasks of a user are listed with their messages and links'
   await page.keyboard.press('/')
   await page.keyboard.type('ann\n')
   await page.getByRole('link', { name: 'The sessions of this user' }).waitFor()
+  await page.locator('tbody').waitFor()
   assert.deepEqual(await rows(), [
     ['fresh', 'Waiting'],
     ['waiting', WAITING, 'outage', '529 Overloaded'],
@@ -170,17 +171,49 @@ test('a cancelled task that has committed its effects offers no retry', async ()
   assert.equal(await page.getByRole('button', { name: 'Retry', exact: true }).count(), 0)
 })
 
-test('the newest 20 tasks are examined', async () => {
+test('a failed task is listed although 21 newer ones have succeeded', async () => {
   await fail('dan', 'old', OUTAGE)
-  await create('dan', ...Array.from({ length: 19 }, (_, i) => `dan-${i}`))
+  const ids = times(21, (i) => `dan-${i}`)
+  await create('dan', ...ids)
+  for (const id of ids) await cluster.api('POST', `${NS}/tasks/${id}/complete`, { epoch: 0 })
   await search('dan')
-  assert.equal((await rows()).at(-1)[0], 'old')
+  assert.deepEqual(
+    (await rows()).map(([id]) => id),
+    ['old'],
+  )
+  assert.equal(await page.getByText('There may be more').count(), 0)
+})
 
-  await create('dan', 'dan-19')
+test('the look-up lists 20 tasks of each status, and says if there are more', async () => {
+  await fail('gil', 'of-gil', OUTAGE)
+  await create('gil', ...times(21, (i) => `gil-${i}`))
+  await search('gil')
+  assert.deepEqual(
+    (await rows()).map(([id]) => id),
+    [...times(20, (i) => `gil-${20 - i}`), 'of-gil'],
+  )
+  await shows(page, 'There may be more')
+  await shows(page, /holdfast .*task list --user gil --all/)
+})
+
+test("a task without user_id is found in the user's newest 50 sessions, and beyond those nothing is claimed", async () => {
+  const open = (ids) =>
+    cluster.api('POST', `${NS}/transactions`, {
+      ops: ids.map((id) => ({ method: 'PUT', path: `sessions/${id}`, body: { user_id: 'hal' } })),
+    })
+  await open(['hal-first'])
+  await createTasks(cluster, 'default', [{ id: 'unowned', agent_id: 'bot', session_id: 'hal-first' }])
+  await cluster.api('POST', `${NS}/tasks/unowned/fail`, { epoch: 0, retry: false })
+  await open(times(49, (i) => `hal-${i}`))
+  await search('hal')
+  assert.deepEqual(
+    (await rows()).map((row) => row.slice(0, 2)),
+    [['unowned', 'Failed']],
+  )
+
+  await open(['hal-last'])
   await page.reload()
-  await shows(page, 'Only the newest 20 tasks were examined')
-  assert.equal((await rows()).at(-1)[0], 'dan-0')
-  await shows(page, /holdfast .*task list --user dan --all/)
+  await shows(page, 'Only a part was examined')
 })
 
 test('a message is cut after 400 characters', async () => {
