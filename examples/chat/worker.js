@@ -1,10 +1,16 @@
 // The assistant's worker. Writes in task.effects commit with the task's completion, so they apply exactly once.
+import { isDeepStrictEqual } from 'node:util'
 import { Fail, Holdfast, flagOutage } from 'holdfast-client'
 import { model } from './model.js'
-import { withoutReplaced } from './public/messages.js'
+import { isMessage, withoutReplaced } from './public/messages.js'
 
 const hf = new Holdfast({ onError: (error) => console.error(error.message) })
 const newest = (id, limit) => hf.sessions.events(id, { order: 'desc', limit }).toArray(limit)
+
+// The model gets all notes with each question, so their total length is limited when one is saved.
+const NOTES_CHARACTERS = 20_000
+const notesOf = async (user_id) =>
+  (await hf.items.list({ prefix: `notes/${user_id}/`, values: true }).toArray()).map(({ value }) => value)
 
 // Matches the start of "Remember that I like tea", "Remember, I am vegan" and "Remember: no nuts".
 const REMEMBER = /^remember[\s,:]+(that([\s,:]+|[.!?]*$))?(?<note>.*)/is
@@ -16,12 +22,12 @@ async function answer(task) {
   const note = events[end - 1].data.text.match(REMEMBER)?.groups.note
   if (note) return askForApproval(task, note)
 
-  const notes = await hf.items.list({ prefix: `notes/${task.user_id}/`, values: true, order: 'desc' }).toArray(20)
+  const notes = await notesOf(task.user_id)
   const messages = events
     .slice(Math.max(end - 40, 0), end)
-    .filter(({ type, data }) => !['decision', 'outcome'].includes(type) && data.text)
+    .filter((event) => isMessage(event) && event.data.text)
     .map(({ type, data }) => ({ role: type === 'question' ? 'user' : 'assistant', content: data.text }))
-  const system = ['You are a helpful assistant. Answer in plain text.', ...notes.map(({ value }) => `Note: ${value}`)]
+  const system = ['You are a helpful assistant. Answer in plain text.', ...notes.map((note) => `Note: ${note}`)]
   messages.unshift({ role: 'system', content: system.join('\n') })
   const draft = task.draft()
   try {
@@ -48,24 +54,32 @@ function askForApproval({ id, session_id, user_id, effects }, note) {
 async function remember(task) {
   const { id, session_id, user_id, payload } = task
   const approved = (await task.waitFor('approval', { timeout_ms: 3 * 86_400_000 }))?.value === true
-  await task.step('save', ({ effects }) => {
-    if (approved) effects.items.put(`notes/${user_id}/${id}`, payload.note, { user_id })
-    const text = `${approved ? 'Saved' : 'Not saved'}: ${payload.note}`
-    effects.sessions.append(session_id, [{ type: 'outcome', data: { text } }])
+  await task.step('save', async ({ effects }) => {
+    const fits = [...(await notesOf(user_id)), payload.note].join('').length <= NOTES_CHARACTERS
+    if (approved && fits) effects.items.put(`notes/${user_id}/${id}`, payload.note, { user_id })
+    const outcome = !approved ? 'Not saved' : fits ? 'Saved' : 'Not saved, because your notes are full'
+    const data = { text: `${outcome}: ${payload.note}`, approval: id }
+    effects.sessions.append(session_id, [{ type: 'outcome', data }])
   })
 }
 
+// A digest refers to chats by their ids, so that it keeps nothing of a deleted chat. The page adds the titles.
 async function digest({ session_id, user_id, effects }) {
-  const chats = await hf.sessions.list({ user_id, sort: 'updated' }).toArray(20)
-  const lines = chats
-    .filter((chat) => chat.id !== session_id && Date.parse(chat.updated_at) > Date.now() - 24 * 3600_000)
-    .map((chat) => `• ${chat.metadata.title} (${chat.event_count} messages)`)
-  const text = ['Your chats of the last 24 hours:', ...(lines.length > 0 ? lines : ['None.'])].join('\n')
+  const chats = []
+  for await (const { id, updated_at } of hf.sessions.list({ user_id, sort: 'updated', order: 'desc' })) {
+    if (Date.parse(updated_at) < Date.now() - 24 * 3600_000) break
+    if (id === session_id) continue
+    chats.push({ id, messages: withoutReplaced(await hf.sessions.events(id).toArray()).filter(isMessage).length })
+  }
   const [last] = await newest(session_id, 1)
-  if (text !== last?.data.text) effects.sessions.append(session_id, [{ type: 'digest', data: { text } }])
+  if (isDeepStrictEqual(chats, last?.data.chats)) return
+  effects.sessions.append(session_id, [{ type: 'digest', data: { chats } }])
 }
 
-const handlers = { answer, remember, digest }
+// The erasure deletes all sessions, items, schedules and tasks that have this user_id, including this task.
+const erase = async ({ user_id }) => void (await hf.request('DELETE', `users/${user_id}`))
+
+const handlers = { answer, remember, digest, erase }
 const worker = hf.worker('assistant', (task) => handlers[task.type](task), { concurrency: 32, ttl_ms: 5000 })
 process.on('SIGTERM', () => worker.close())
 await worker.done

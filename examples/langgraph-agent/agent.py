@@ -18,7 +18,7 @@ from holdfast_client import AsyncHoldfast, AsyncTask, DraftWriter, Fail, flag_ou
 from holdfast_client.langgraph import HoldfastSaver
 
 MODEL_TIMEOUT_S = 300
-ROLES = {"question": "human", "answer": "ai", "digest": "ai"}
+ROLES = {"question": "human", "answer": "ai"}
 REMEMBER = re.compile(r"(?is)remember[\s,:]+(that([\s,:]+|[.!?]*$))?(?P<note>.*)")
 FAKE = (
     "I am a LangGraph agent in Python, with a fake model that writes slowly. Stop me, or kill the "
@@ -66,7 +66,7 @@ async def ask(model: BaseChatModel, messages: list[BaseMessage]) -> BaseMessage:
 
 async def call_model(state: MessagesState, config: RunnableConfig) -> dict[str, Any]:
     prefix = f"notes/{config['configurable']['user_id']}/"
-    rows = await hf.items.list(prefix=prefix, values=True, order="desc").to_list(20)
+    rows = await hf.items.list(prefix=prefix, values=True).to_list()
     notes = [f"Note: {row.value}" for row in rows]
     system = SystemMessage(
         "\n".join(["You are a helpful assistant. Answer in plain text.", *notes])

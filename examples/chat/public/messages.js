@@ -8,4 +8,5 @@ export function withoutReplaced(events) {
   return events.filter((event) => !replaced.has(event))
 }
 
-export const canRegenerate = (last) => last !== undefined && isMessage(last) && !last.data.approval
+export const canRegenerate = (lastMessage) => lastMessage !== undefined && !lastMessage.data.approval
+export const isUnfinished = (task) => task?.status === 'queued' || task?.status === 'running'

@@ -1,22 +1,19 @@
 // The web page: the login and the list of chats. It sends writes to the web server, and reads directly from the nodes.
 import { Holdfast } from '/holdfast/index.js'
 import { html, render, useEffect, useMemo, useState } from '/preact/standalone.module.js'
-import { api, keepTrying, whoAmI } from './api.js'
+import { Account } from './account.js'
+import { api, keepTrying, useRead, whoAmI } from './api.js'
+import { announceChange, announceUser, useVersion } from './changes.js'
 import { Chat } from './chat.js'
 
-const chatId = () => location.hash.match(/^#([\w-]{1,128})$/)?.[1]
-
-// A page's token outlasts a sign-out, so each change of the user reloads all tabs.
-const userChanges = new BroadcastChannel('user')
-userChanges.onmessage = () => location.reload()
-const listChanges = new BroadcastChannel('chats')
+// The id of a chat, "account", or undefined for a new chat.
+const screenOf = () => location.hash.match(/^#([\w-]{1,128})$/)?.[1]
 
 function Login() {
   async function submit(event) {
     event.preventDefault()
     await api('POST', 'login', Object.fromEntries(new FormData(event.target)))
-    userChanges.postMessage('signed in')
-    location.reload()
+    announceUser(location.hash)
   }
   return html`<form class="login" onSubmit=${submit}>
     <h1>Holdfast Chat</h1>
@@ -49,46 +46,46 @@ function Digest({ onOpen }) {
   </form>`
 }
 
-function App({ hf, user }) {
-  const [id, setId] = useState(chatId)
-  const [chats, setChats] = useState([])
-  const [, redraw] = useState()
+function App({ hf, user, name }) {
+  const [screen, setScreen] = useState(screenOf)
+  useEffect(() => addEventListener('hashchange', () => setScreen(screenOf())), [])
+  const id = screen === 'account' ? undefined : screen
+  const version = useVersion(hf, user)
 
   // The view keeps the chat's events, drafts and tasks up to date, and fails over between nodes.
   const view = useMemo(() => id && hf.sessions.view(id, { heartbeat_ms: 1000 }), [id])
   const snapshot = view?.snapshot() ?? { events: [], drafts: [], tasks: [] }
+  const [, redraw] = useState()
   useEffect(() => view?.subscribe(() => redraw({})), [view])
 
-  const list = () => hf.sessions.list({ user_id: user, sort: 'updated', limit: 500 }).toArray()
-  const refresh = () => void keepTrying(list).then(setChats)
-  useEffect(refresh, [id, view?.snapshot().tasks])
-  useEffect(() => {
-    addEventListener('hashchange', () => setId(chatId()))
-    addEventListener('focus', refresh) // The user may have worked on another device.
-    listChanges.onmessage = refresh
-  }, [])
+  async function list() {
+    const chats = await hf.sessions.list({ user_id: user, sort: 'updated', limit: 500 }).toArray()
+    return { titles: new Map(chats.map((chat) => [chat.id, chat.metadata.title])), readFor: id }
+  }
+  const { titles = new Map(), readFor } = useRead(list, [id, version, snapshot.error]) ?? {}
+  // A list that was read before the chat was opened can lack a new chat.
+  const isMissing = id !== undefined && readFor === id && !titles.has(id)
 
-  // After a write that has changed the list.
+  // After a write. A user who has moved on meanwhile stays there.
   function open(chat) {
-    listChanges.postMessage('changed')
-    location.hash = chat
+    announceChange()
+    if (screenOf() === screen) location.hash = chat
   }
-  async function signOut() {
-    await api('POST', 'logout')
-    userChanges.postMessage('signed out')
-    location.assign('/')
-  }
-  const close = (event) => event.target.closest('a') && event.currentTarget.hidePopover()
-  const link = (chat) => html`<a href="#${chat.id}" aria-current=${chat.id === id}>${chat.metadata.title}</a>`
-  const title = chats.find((chat) => chat.id === id)?.metadata.title
-  return html`<aside id="menu" popover="auto" onClick=${close}>
-      <strong>Holdfast Chat</strong>
-      <a class="button" href="#">+ New chat</a>
-      <nav aria-label="Chats">${chats.map(link)}</nav>
-      <${Digest} onOpen=${open} />
-      <button onClick=${signOut}>Sign out ${user}</button>
-    </aside>
-    <${Chat} key=${id} id=${id} title=${title} newId=${() => hf.newId()} onOpen=${open} ...${snapshot} />`
+  // On a narrow screen, the menu is a modal dialog. A tap on the dimmed area has the dialog as its target.
+  const close = ({ target, currentTarget: menu }) => (target === menu || target.closest('a')) && menu.close()
+  const link = ([to, title]) => html`<a key=${to} href="#${to}" aria-current=${to === screen}>${title}</a>`
+  const chat = { id, titles, isMissing, newId: () => hf.newId(), onOpen: open, ...snapshot }
+  return html`<dialog aria-label="Menu" onClick=${close}>
+      <aside>
+        <strong>Holdfast Chat</strong>
+        <a class="button" href="#">+ New chat</a>
+        <nav aria-label="Chats">${[...titles].map(link)}</nav>
+        <${Digest} onOpen=${open} />
+        <a class="button" href="#account">Notes and account</a>
+        <button onClick=${() => api('POST', 'logout').then(() => announceUser())}>Sign out ${name}</button>
+      </aside>
+    </dialog>
+    ${screen === 'account' ? html`<${Account} name=${name} version=${version} />` : html`<${Chat} key=${id} ...${chat} />`}`
 }
 
 const root = document.querySelector('#app')
@@ -97,4 +94,4 @@ let me = await whoAmI()
 const token = async ({ refresh }) => (refresh ? (me = await whoAmI()) : me).token
 const hf = me && new Holdfast({ endpoints: me.endpoints, namespace: me.namespace, token })
 root.replaceChildren()
-render(me ? html`<${App} hf=${hf} user=${me.user} />` : html`<${Login} />`, root)
+render(me ? html`<${App} hf=${hf} user=${me.user} name=${me.name} />` : html`<${Login} />`, root)
