@@ -218,10 +218,10 @@ def test_the_fake_model_needs_no_key_and_the_other_features_work(tmp_path):
         assert chat.await_end().status == "succeeded"
         assert chat.texts()[-1].startswith("You wrote: “Grüße”\n\nNote: I like tea\n\nI am a Lang")
 
-        example.send("digest", "PUT", cron="0 9 * * *")
-        example.hf.schedules.patch("digest-ann", cron="@every 1s")
-        [digest] = until(example.hf.sessions.events("digest-ann").to_list)
-        assert "Remember that I like tea (6 messages)" in digest.data["text"]
+        digest_id = example.send("digest", "PUT", cron="0 9 * * *")["id"]
+        example.hf.schedules.patch(digest_id, cron="@every 1s")
+        [digest] = until(example.hf.sessions.events(digest_id).to_list)
+        assert digest.data == {"chats": [{"id": chat.id, "messages": 4}]}
 
 
 @pytest.fixture(scope="module")

@@ -1,6 +1,6 @@
 // examples/chat in Chromium. Its pages, its server and its worker reach the nodes only through deploy/haproxy.cfg.
 import assert from 'node:assert/strict'
-import { execFileSync, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import { Holdfast } from '../../dist/esm/node.js'
 import { KEEP_IDLE, PATIENCE_MS, takePort, until } from '../../test/lib/cluster.js'
-import { Example, launchBrowser } from '../../test/lib/example.js'
+import { Example, launchBrowser, makeCertificate } from '../../test/lib/example.js'
 
 const WORD_MS = 100
 const read = (path) => readFileSync(path, 'utf8')
@@ -100,6 +100,8 @@ export class BalancedChat {
     this.#context = await this.#browser.newContext({ baseURL: example.url, ignoreHTTPSErrors: true })
     this.#context.setDefaultTimeout(PATIENCE_MS)
     await this.#context.addInitScript(recordDrafts)
+    // No tab follows the change feed, so that each stream in the nodes' metrics shows the answer.
+    await this.#context.addInitScript('navigator.locks.request = () => {}')
     await this.#post('login', { name: 'ann', password: 'password of ann' })
     assert.equal((await (await this.#context.request.get('/api/me')).json()).endpoints, url)
   }
@@ -171,9 +173,7 @@ export class BalancedChat {
   async #startBalancer() {
     const { directory, tree } = this.#example
     const [ca, file] = ['site.pem', 'haproxy.cfg'].map((name) => join(directory, name))
-    const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', `${ca}.key`]
-    const subject = ['-subj', '/CN=chat', '-addext', 'subjectAltName=IP:127.0.0.1']
-    execFileSync('openssl', ['req', '-x509', ...key, ...subject, '-out', ca], { stdio: 'pipe' })
+    makeCertificate(ca)
     const address = `127.0.0.1:${await takePort()}`
     const configuration = read(join(tree, 'deploy/haproxy.cfg'))
       .replaceAll('/etc/haproxy', directory)

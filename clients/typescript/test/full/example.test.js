@@ -8,7 +8,7 @@ import { after, test } from 'node:test'
 import { Holdfast } from 'holdfast-client'
 
 import { rounds, takePort, until } from '../lib/cluster.js'
-import { ask, chatOf, click, newChat, showsAlert, showsDraft, usersOf } from '../lib/example-page.js'
+import { ask, chatOf, click, confirm, newChat, showsAlert, showsDraft, userOf, usersOf } from '../lib/example-page.js'
 import { Example, launchBrowser, startModel } from '../lib/example.js'
 import { testOf } from '../lib/variants.js'
 
@@ -249,23 +249,23 @@ test('an approval outlives its worker, and only one of two decisions counts', as
   await example.kill('worker')
   const log = await endsWith(ann, 'question', 'answer', 'decision', 'outcome')
   assert.equal(log[3].text, approved ? 'Saved: juice' : 'Not saved: juice')
-  assert.equal((await example.hf.items.get(`notes/ann/${approval}`))?.value, approved ? 'juice' : undefined)
+  const note = await example.hf.items.get(`notes/${await userOf(ann)}/${approval}`)
+  assert.equal(note?.value, approved ? 'juice' : undefined)
 })
 
 test('a schedule writes the digest', async () => {
   await ann.getByLabel('Digest').selectOption('Digest daily at 9:00')
   await click(ann, 'Save')
   await ann.getByRole('heading', { name: 'Digest' }).waitFor()
-  await example.hf.schedules.patch('digest-ann', { cron: '@every 1s' })
-  const [digest] = await endsWith(ann, 'digest')
-  assert.match(digest.text, /• What do I like\? \(2 messages\)/)
+  const id = chatOf(ann)
+  await example.hf.schedules.patch(id, { cron: '@every 1s' })
+  await ann.locator('.digest', { hasText: '• What do I like? (2 messages)' }).waitFor()
   await ann.getByLabel('Digest').selectOption('No digest')
   await click(ann, 'Save')
-  await until(async () => (await example.hf.schedules.get('digest-ann')) === undefined)
-  ann.once('dialog', (dialog) => dialog.accept())
-  await click(ann, 'Delete')
+  await until(async () => (await example.hf.schedules.get(id)) === undefined)
+  await confirm(ann, 'Delete')
   await ann.getByText('What can I help with?').waitFor()
-  assert.equal((await example.hf.sessions.get('digest-ann')).event_count, 0)
+  assert.equal((await example.hf.sessions.get(id)).event_count, 0)
 })
 
 test("a user cannot reach another's chats, and bad input is refused", async () => {
@@ -287,11 +287,11 @@ test("a user cannot reach another's chats, and bad input is refused", async () =
   const own = await answers(bob, 'chats', { id: example.hf.newId(), text: 'x'.repeat(8000) }, 200)
   await answers(bob, `chats/${own.id}/decide`, { approval, approved: true }, 404)
   await bob.goto(ann.url())
-  await bob.getByText('not one of yours').waitFor()
+  await bob.getByText('There is no such chat.').waitFor()
   const { endpoints, namespace, token } = await answers(bob, 'me', undefined, 200, /./, 'GET')
   const asBob = new Holdfast({ endpoints, namespace, token })
   await assert.rejects(asBob.sessions.events(chatOf(ann)).toArray(), { status: 404 })
-  await assert.rejects(asBob.sessions.list({ user_id: 'ann' }).toArray(), { status: 403 })
+  await assert.rejects(asBob.sessions.list({ user_id: await userOf(ann) }).toArray(), { status: 403 })
   await assert.rejects(asBob.items.get('accounts/ann'), { status: 403 })
   await assert.rejects(asBob.sessions.append(own.id, [{ type: 'answer', data: {} }]), { status: 403 })
 
@@ -303,6 +303,8 @@ test("a user cannot reach another's chats, and bad input is refused", async () =
   await answers(ann, `${chat}/decide`, { approval, approved: 'yes' }, 400, /true or false/)
   await answers(ann, `${chat}/decide`, { approval, approved: false }, 200)
   await answers(ann, `${chat}/decide`, { approval, approved: true }, 409, /already decided/)
+  await answers(ann, `${chat}/decide`, { approval, approved: false }, 200)
+  await answers(ann, 'notes/..%2F..%2Faccounts%2Fbob', undefined, 400, /key must be/, 'DELETE')
   await answers(ann, 'digest', { cron: '@every 1s' }, 400, /every minute/, 'PUT')
   await answers(ann, 'digest', { cron: '0 9 * * *', time_zone: 'Mars' }, 400, /zone/, 'PUT')
   await answers(bob, 'login', { name: 'Ann', password: 'password of bob' }, 403, /wrong/)
@@ -317,9 +319,11 @@ test('after a sign-out, no tab reads or writes for the wrong user', async () => 
   const context = await browser.newContext()
   context.setDefaultTimeout(120_000)
   const [first, second, asleep] = [await context.newPage(), await context.newPage(), await context.newPage()]
-  // This tab misses the other tabs' messages.
-  await asleep.addInitScript('BroadcastChannel = class {}')
+  // This tab misses the other tabs' messages, and its checks of the account fail.
+  await asleep.addInitScript('BroadcastChannel = class { postMessage() {} }')
   await signIn('cyd', first)
+  const cyd = await userOf(first)
+  await asleep.route('**/api/me', (route) => (route.request().headers()['chat-user'] ? route.abort() : route.continue()))
   for (const tab of [second, asleep]) {
     await tab.goto(example.url)
     await tab.getByText('Sign out cyd').waitFor()
@@ -335,14 +339,14 @@ test('after a sign-out, no tab reads or writes for the wrong user', async () => 
   await asleep.getByRole('textbox').fill('For my eyes only')
   await asleep.keyboard.press('Enter')
   await asleep.getByText('Sign out dan').waitFor()
-  assert.deepEqual(await example.hf.sessions.list({ user_id: 'dan' }).toArray(), [])
+  assert.deepEqual(await example.hf.sessions.list({ user_id: await userOf(first) }).toArray(), [])
   for (const [method, path] of [
     ['GET', 'me'],
     ['POST', 'logout'],
   ]) {
     const response = await context.request.fetch(`${example.url}/api/${path}`, {
       method,
-      headers: { 'Chat-User': 'cyd' },
+      headers: { 'Chat-User': cyd },
     })
     assert.equal(response.status(), 401)
   }

@@ -219,12 +219,12 @@ test('examples/chat', async (t) => {
   const example = new Example()
   t.after(() => example.stop())
   await example.start({ PORT: await takePort() })
-  const { hf, env } = example
+  const { hf, admin } = example
   const [ada, bob] = [0, 1].map(() => browserOf(at(`${example.url}/api/`)))
   async function begin(browser, name, note) {
     await browser(200, 'POST', 'login', { name, password: `password of ${name}` })
-    await browser(200, 'PUT', 'digest', { cron: '0 9 * * *', time_zone: 'UTC' })
-    await hf.schedules.patch(`digest-${name}`, { paused: true })
+    const { id } = await browser(200, 'PUT', 'digest', { cron: '0 9 * * *', time_zone: 'UTC' })
+    await hf.schedules.patch(id, { paused: true })
     return (await browser(200, 'POST', 'chats', { id: hf.newId(), text: note })).id
   }
   async function askToRemember(browser, id, note) {
@@ -238,11 +238,11 @@ test('examples/chat', async (t) => {
   await hf.tasks.wait(saved)
   const open = await askToRemember(ada, chat, `${SECRET} again`)
 
-  const token = readFileSync(join(example.directory, 'admin.token'), 'utf8').trim()
-  const admin = { endpoints: env.HOLDFAST_ENDPOINTS, namespace: hf.namespace, ca: env.HOLDFAST_CA, token }
-  await assertKeptApart(admin, async ({ chats, tasks }) => {
+  const { user } = await ada(200, 'GET', 'me')
+  async function asBob({ chats, tasks }) {
     const own = await begin(bob, 'bob', 'Hi')
-    const page = new Holdfast({ ...admin, token: (await bob(200, 'GET', 'me')).token })
+    const me = await bob(200, 'GET', 'me')
+    const page = new Holdfast({ ...admin, token: me.token })
     for (const id of chats) {
       for (const action of ['ask', 'regenerate', 'stop', 'decide']) {
         await bob(404, 'POST', `chats/${id}/${action}`, { text: 'repeat this chat', approval: open, approved: true })
@@ -253,9 +253,12 @@ test('examples/chat', async (t) => {
       await assert.rejects(page.sessions.follow(id).next(), { status: 404 })
     }
     for (const approval of tasks) await bob(404, 'POST', `chats/${own}/decide`, { approval, approved: true })
-    await assert.rejects(page.sessions.list({ user_id: 'ada' }).toArray(), { status: 403 })
-    await assert.rejects(page.items.list({ prefix: 'notes/ada/' }).toArray(), { status: 403 })
-    await browserOf(at(`${example.url}/api/`), { headers: { 'chat-user': 'ada' } })(401, 'GET', 'me')
-    return [bob.received, await page.sessions.list({ user_id: 'bob' }).toArray()]
-  })
+    await bob(200, 'GET', 'notes')
+    await bob(200, 'DELETE', `notes/${saved}`)
+    await assert.rejects(page.sessions.list({ user_id: user }).toArray(), { status: 403 })
+    await assert.rejects(page.items.list({ prefix: `notes/${user}/` }).toArray(), { status: 403 })
+    await browserOf(at(`${example.url}/api/`), { headers: { 'chat-user': user } })(401, 'GET', 'me')
+    return [bob.received, await page.sessions.list({ user_id: me.user }).toArray()]
+  }
+  await assertKeptApart(admin, asBob, user)
 })

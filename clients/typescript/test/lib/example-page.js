@@ -9,6 +9,14 @@ export const click = (page, name) => page.getByRole('button', { name }).click()
 export const showsDraft = (page, text = /You wrote|Answer \d/) => page.locator('.draft', { hasText: text }).waitFor()
 export const showsAlert = (page, text) => page.getByRole('alert').getByText(text).waitFor()
 
+export const userOf = (page) => page.evaluate(async () => (await (await fetch('/api/me')).json()).user)
+
+/** Clicks a button that asks for confirmation. Returns the question. */
+export async function confirm(page, name) {
+  const asked = page.waitForEvent('dialog').then((dialog) => dialog.accept().then(() => dialog.message()))
+  return (await Promise.all([asked, click(page, name)]))[0]
+}
+
 export async function send(page, text) {
   await page.locator('textarea:not([readonly])').fill(text)
   await page.keyboard.press('Enter')
@@ -32,14 +40,14 @@ export async function newChat(page, text) {
 
 /** The functions that need a running `Example`. */
 export function usersOf(example, browser) {
-  async function signIn(name, tab) {
+  async function signIn(name, tab, url = example.url) {
     const page = tab ?? (await browser.newPage())
     page.setDefaultTimeout(PATIENCE_MS)
-    await page.goto(example.url)
+    await page.goto(url)
     await page.getByLabel('Name').fill(name)
     await page.getByLabel('Password').fill(`password of ${name}`)
     await page.keyboard.press('Enter')
-    await page.getByText('What can I help with?').waitFor()
+    await page.locator('main').waitFor()
     return page
   }
 

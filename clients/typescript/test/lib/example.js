@@ -72,6 +72,12 @@ export class Example {
     })
   }
 
+  /** The options of a client with the operator's token. */
+  get admin() {
+    const token = readFileSync(join(this.directory, 'admin.token'), 'utf8').trim()
+    return { endpoints: this.env.HOLDFAST_ENDPOINTS, namespace: 'chat', ca: this.env.HOLDFAST_CA, token }
+  }
+
   /** Stops it as Ctrl-C does. Returns the exit status, or undefined if the example was never started. */
   async stop() {
     if (!this.process) return undefined
@@ -106,9 +112,21 @@ export class Example {
   }
 
   startWorker() {
-    const words = ['--pdeathsig', 'KILL', process.execPath, join(this.tree, 'examples/chat/worker.js')]
-    return spawn('setpriv', words, { env: this.env, stdio: 'ignore' })
+    return this.startProgram('worker.js')
   }
+
+  /** Runs a further server or worker. */
+  startProgram(file, variables = {}) {
+    const words = ['--pdeathsig', 'KILL', process.execPath, join(this.tree, 'examples/chat', file)]
+    return spawn('setpriv', words, { env: { ...this.env, ...variables }, stdio: 'ignore' })
+  }
+}
+
+/** Writes a self-signed certificate for 127.0.0.1 to `file`, and its key to `file`.key. */
+export function makeCertificate(file) {
+  const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', `${file}.key`]
+  const subject = ['-subj', '/CN=chat', '-addext', 'subjectAltName=IP:127.0.0.1']
+  execFileSync('openssl', ['req', '-x509', ...key, ...subject, '-out', file], { stdio: 'pipe' })
 }
 
 /** An OpenAI-compatible server. It sends the first half of each answer, and the rest when `finish()` is called. */

@@ -12,7 +12,6 @@ import { erase } from './integrations.js'
 
 /** Each of Ada's texts contains this. */
 export const SECRET = 'my diagnosis'
-const HERS = new RegExp(`\\bada\\b|${SECRET}`)
 
 /** A stored response has its texts unchanged, between binary fields. */
 const decoded = (line) =>
@@ -33,10 +32,10 @@ export async function exportOf({ endpoints, namespace, token = '', ca = '' }) {
 }
 
 /** Her lines, and all lines in her chats. A task that has succeeded is left out, because it can expire. */
-function linesOfAda(lines, chats) {
+function linesOfAda(lines, chats, hers) {
   return lines.filter((line) => {
     const { kind, id, session_id, status } = JSON.parse(line)
-    return status !== 'succeeded' && (HERS.test(line) || chats.includes(kind === 'session' ? id : session_id))
+    return status !== 'succeeded' && (hers.test(line) || chats.includes(kind === 'session' ? id : session_id))
   })
 }
 
@@ -44,21 +43,22 @@ function linesOfAda(lines, chats) {
  * Call this when Ada has used the program, and her data is at rest. `admin` has a client's options, with the name of a
  * file as `ca`. `asBob` gets the ids of her chats and tasks, and returns all that the program has sent to him.
  */
-export async function assertKeptApart(admin, asBob) {
+export async function assertKeptApart(admin, asBob, user_id = 'ada') {
+  const hers = new RegExp(`\\bada\\b|\\b${user_id}\\b|${SECRET}`)
   const hf = new Holdfast(admin)
-  const idsOf = async (group) => (await group.list({ user_id: 'ada' }).toArray()).map(({ id }) => id)
+  const idsOf = async (group) => (await group.list({ user_id }).toArray()).map(({ id }) => id)
   const [chats, tasks] = await Promise.all([idsOf(hf.sessions), idsOf(hf.tasks)])
-  const before = linesOfAda(await exportOf(admin), chats)
+  const before = linesOfAda(await exportOf(admin), chats, hers)
   assert.notDeepEqual(before, [], 'Ada has stored nothing')
 
-  assert.doesNotMatch(JSON.stringify(await asBob({ chats, tasks })), HERS)
-  assert.deepEqual(linesOfAda(await exportOf(admin), chats), before)
+  assert.doesNotMatch(JSON.stringify(await asBob({ chats, tasks })), hers)
+  assert.deepEqual(linesOfAda(await exportOf(admin), chats, hers), before)
 
-  await erase(hf, 'ada')
+  await erase(hf, user_id)
   const left = await exportOf(admin)
   // The id of a deleted session is blocked for a day.
   const isMarker = (line) => JSON.parse(line).kind === 'deleted_session' && chats.includes(JSON.parse(line).id)
-  const isHers = (line) => HERS.test(line) || chats.some((id) => line.includes(id))
+  const isHers = (line) => hers.test(line) || chats.some((id) => line.includes(id))
   assert.deepEqual(
     left.filter((line) => isHers(line) && !isMarker(line)),
     [],
