@@ -10,7 +10,7 @@ import { after, before, beforeEach, describe, test } from 'node:test'
 
 import { Holdfast } from 'holdfast-client'
 
-import { KEEP_IDLE, PATIENCE_MS, stopServer, takePort, until } from '../lib/cluster.js'
+import { KEEP_IDLE, PATIENCE_MS, rounds, stopServer, takePort, until } from '../lib/cluster.js'
 import {
   ask,
   chatOf,
@@ -39,6 +39,9 @@ for (const example of Object.values(examples)) {
   await example.start({ PORT: await takePort(), MODEL_URL: model.url, MODEL: 'stand-in' })
 }
 after(() => Promise.all([browser.close(), ...Object.values(examples).map((example) => example.stop())]))
+
+// For cases that load many pages, which costs too much CPU time for every run.
+const longTest = rounds(0, 1) > 0 ? test : () => {}
 
 const linksOf = (page) => page.getByRole('navigation').getByRole('link')
 const openAccount = (page) => page.getByRole('link', { name: 'Notes and account' }).click()
@@ -208,7 +211,7 @@ for (const [language, example] of Object.entries(examples)) {
       await page.getByText('This chat was deleted.').waitFor()
     })
 
-    test('the model gets all notes, and the user can list and remove them', async () => {
+    longTest('the model gets all notes, and the user can list and remove them', async () => {
       const page = await signInOn(0, example, 'nora')
       const user_id = await userOf(page)
       const notes = Array.from({ length: 20 }, (_, i) => `fact ${i}`)
@@ -237,7 +240,7 @@ for (const [language, example] of Object.entries(examples)) {
       assert.equal((await example.hf.items.list({ prefix: `notes/${user_id}/` }).toArray()).length, 22)
     })
 
-    test('a deleted account leaves nothing in any tab, or in an export', async (t) => {
+    longTest('a deleted account leaves nothing in any tab, or in an export', async (t) => {
       const page = await signInOn(0, example, 'zelda')
       const ids = [await userOf(page)]
       await approve(page, 'my secret')
@@ -454,7 +457,7 @@ describe('accounts and devices', () => {
     assert.doesNotMatch(await first.content(), /secret/)
   })
 
-  test('a request that began before the deletion of its account writes nothing', async (t) => {
+  longTest('a request that began before the deletion of its account writes nothing', async (t) => {
     const page = await signInOn(0, example, 'late')
     await ask(page, 'Remember this')
     await page.getByText('Approve').waitFor()
@@ -493,7 +496,7 @@ describe('accounts and devices', () => {
     assert.match(shown, /• My PIN is secret \(2 messages\)/)
   })
 
-  test('on a phone, closing the menu does nothing else', async (t) => {
+  longTest('on a phone, closing the menu does nothing else', async (t) => {
     const phone = { viewport: { width: 390, height: 700 }, hasTouch: true, isMobile: true }
     const page = await signIn('phil', await openPage(t, phone))
     await ask(page, 'Hello')
@@ -518,7 +521,7 @@ describe('accounts and devices', () => {
     assert.deepEqual([actions, await page.getByRole('textbox').inputValue()], [[], 'Half a mess'])
   })
 
-  test('a chat that is deleted on one device leaves the list of another', async () => {
+  longTest('a chat that is deleted on one device leaves the list of another', async () => {
     const page = await signInOn(0, example, 'dave')
     await ask(page, 'Remember one')
     await newChat(page, 'Remember two')
@@ -540,7 +543,7 @@ describe('accounts and devices', () => {
     await linksOf(other).waitFor({ state: 'detached' })
   })
 
-  test("an address with the previous user's chat says that there is no such chat", async () => {
+  longTest("an address with the previous user's chat says that there is no such chat", async () => {
     const page = await signInOn(0, example, 'olga')
     await ask(page, 'Remember me')
     const address = page.url()
@@ -551,7 +554,7 @@ describe('accounts and devices', () => {
     assert.equal(await page.getByText('Connecting').count(), 0)
   })
 
-  test('the account, notes and digests of version 0.9.0 open, and a deleted chat leaves those digests', async () => {
+  test('the chats, notes, digests and account of version 0.9.0 open, and can be deleted', async () => {
     const [user_id, chat] = ['oldie', hf.newId()]
     const hash = scryptSync('password of oldie', 'salt', 32).toString('hex')
     const create = (title) => ({ create: { user_id, metadata: { title } } })
@@ -583,9 +586,13 @@ describe('accounts and devices', () => {
     assert.deepEqual((await page.locator('.digest').allTextContents()).slice(0, -1), Array(256).fill(head))
     await openAccount(page)
     await page.getByRole('listitem').getByText('tea').waitFor()
+    await confirm(page, 'Delete account')
+    await page.getByLabel('Password').waitFor()
+    await until(async () => (await hf.items.list().toArray()).every((item) => item.user_id !== user_id))
+    assert.deepEqual(await hf.sessions.list({ user_id }).toArray(), [])
   })
 
-  test('over HTTPS, the cookie is secure, and the page streams from the nodes with TLS', async (t) => {
+  longTest('over HTTPS, the cookie is secure, and the page streams from the nodes with TLS', async (t) => {
     const [PORT, file] = [await takePort(), join(example.directory, 'site.pem')]
     const server = example.startProgram('server.js', { PORT, PAGE_ENDPOINTS: example.env.HOLDFAST_ENDPOINTS })
     t.after(() => server.kill())
