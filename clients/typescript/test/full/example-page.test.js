@@ -266,10 +266,12 @@ for (const [language, example] of Object.entries(examples)) {
       }
       await until(async () => (await example.hf.request('GET', 'erasures')).body.items[0]?.purged_at)
       await until(() => !model.isAnswering())
-      // For a day, Holdfast keeps the stored responses of all writes, and the ids of deleted sessions.
-      const isTrace = (line) => ['answer', 'deleted_session'].includes(JSON.parse(line).kind)
-      const lines = (await exportOf(example.admin)).filter((line) => !isTrace(line))
-      assert.doesNotMatch(lines.join('\n'), new RegExp(['zelda', 'secret', ...ids].join('|')))
+      // The id of a deleted session is blocked for a day.
+      const lines = (await exportOf(example.admin)).filter((line) => JSON.parse(line).kind !== 'deleted_session')
+      assert.deepEqual(
+        lines.filter((line) => ['zelda', 'secret', ...ids].some((word) => line.includes(word))),
+        [],
+      )
       assert.match(lines.join(), /accounts\/ann/)
     })
   })
