@@ -49,10 +49,10 @@ print_queues() {
     local queue
     local -A titles=(
         [holdfast]='Holdfast, 3 nodes'
-        [holdfast-prefetch]='the same, with a prefetch of 192'
+        [holdfast-prefetch]='the same, with a prefetch of 448'
         [holdfast-effects]='the same, without prefetch, and each task writes an item'
         [earlier]='the earlier build and client'
-        [earlier-prefetch]='the earlier ones, with a prefetch of 192'
+        [earlier-prefetch]='the earlier ones, with a prefetch of 448'
         [earlier-effects]='the earlier ones, without prefetch, and each task writes an item'
         [graphile]="Graphile Worker $(package_version "$client/bench" graphile-worker), PostgreSQL $(postgres_version) with a synchronous standby"
         [graphile-batched]='the same, with batching'

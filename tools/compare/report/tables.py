@@ -102,10 +102,10 @@ def overview(*outputs: Output) -> Rows:
     yield "chat turns (question and answer) per second", ours, f"PostgreSQL: {theirs}"
     ours, theirs = (steps.cell(system, "64 tasks") for system in ("Holdfast", "Restate"))
     yield "durable steps per second", ours, f"Restate: {theirs}"
-    rows = "the same, with a prefetch of 192", "the same, with batching"
+    rows = "the same, with a prefetch of 448", "the same, with batching"
     ours, theirs = (workers.cell(row, "tasks per second") for row in rows)
     yield (
-        "tasks per second, with a prefetch of 192",
+        "tasks per second, with a prefetch of 448",
         ours,
         f"Graphile Worker with batching: {theirs}",
     )
@@ -242,7 +242,7 @@ def tasks(output: Output) -> Rows:
     yield f"one Node.js process, concurrency 64, {_rounds(output)}", "tasks per second", delay
     for title, row in (
         ("Holdfast", "Holdfast"),
-        ("with a [prefetch](workers.md#throughput) of 192", "the same, with a prefetch of 192"),
+        ("with a [prefetch](task-patterns.md#short-tasks) of 448", "the same, with a prefetch of 448"),
         ("without prefetch, and each task also writes an item", "the same, without prefetch"),
         (output.find(r"Graphile Worker [^|]*standby"), "Graphile Worker"),
         ("with batching", "the same, with batching"),

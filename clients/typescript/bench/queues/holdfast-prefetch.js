@@ -1,7 +1,7 @@
-// Holdfast with the prefetch that docs/workers.md advises for short handlers.
+// Holdfast with the prefetch that docs/task-patterns.md advises for the highest rate.
 import * as holdfast from './holdfast.js'
 
 export const { producer } = holdfast
 
 export const worker = (endpoints, concurrency, handle) =>
-  holdfast.worker(endpoints, concurrency, handle, { prefetch: 3 * concurrency })
+  holdfast.worker(endpoints, concurrency, handle, { prefetch: 512 - concurrency })
