@@ -242,7 +242,10 @@ def tasks(output: Output) -> Rows:
     yield f"one Node.js process, concurrency 64, {_rounds(output)}", "tasks per second", delay
     for title, row in (
         ("Holdfast", "Holdfast"),
-        ("with a [prefetch](task-patterns.md#short-tasks) of 448", "the same, with a prefetch of 448"),
+        (
+            "with a [prefetch](task-patterns.md#short-tasks) of 448",
+            "the same, with a prefetch of 448",
+        ),
         ("without prefetch, and each task also writes an item", "the same, without prefetch"),
         (output.find(r"Graphile Worker [^|]*standby"), "Graphile Worker"),
         ("with batching", "the same, with batching"),
